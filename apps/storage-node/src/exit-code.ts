@@ -1,9 +1,11 @@
 import { exitCode as commonExitCode } from '@flotilla/program';
 
-/** The exit codes of `flotilla-node`: those common to all server programs, and three of its own. */
+/** The exit codes of `flotilla-node`: those common to all server programs, and four of its own. */
 export const exitCode = {
   ...commonExitCode,
   snapshotRefused: 66,
+  /** The node has stopped in order, but its archive lacks writes. */
+  archiveIncomplete: 69,
   otherCluster: 76,
   /** The directory's store was removed or has lived on elsewhere; a start with an empty directory joins the cluster again. */
   storeGone: 77,

@@ -95,7 +95,10 @@ const requestStop = stopOnRequest(process, {
     void systemd?.stopping();
     // A start that was given up, or has failed, has let go of everything itself.
     const node = await started?.catch(() => undefined);
-    await node?.close();
+    await node?.close().catch((error: unknown) => {
+      const failure = refuse(toNodeError('the node cannot stop in order', error));
+      if (outcome === exitCode.stopped) outcome = failure;
+    });
     // After a failure, the last line is the one that names it.
     if (outcome === exitCode.stopped) logger.info('stopped');
     await output.exit(outcome);

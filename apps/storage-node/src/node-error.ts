@@ -7,6 +7,7 @@ import { type ExitCode, exitCode } from './exit-code.ts';
  * - `invalidCertificates`: the certificates cannot be used.
  * - `damagedData`: the node cannot heal its damaged data; the message names the file.
  * - `snapshotRefused`: the snapshot of etcd cannot be used.
+ * - `archiveIncomplete`: the node has stopped, and its archive lacks writes. Keep the directory: the next start sends them.
  * - `internal`: the program has a fault.
  * - `portInUse`: the node cannot listen on an address.
  * - `directoryNotWritable`: the data directory cannot be written, for instance because the disk is full; the message says what to do.
@@ -27,6 +28,7 @@ export type NodeErrorCode =
   | 'portInUse'
   | 'snapshotRefused'
   | 'invalidCertificates'
+  | 'archiveIncomplete'
   | 'internal';
 
 const exitCodes: Readonly<Record<NodeErrorCode, ExitCode>> = {
@@ -40,6 +42,7 @@ const exitCodes: Readonly<Record<NodeErrorCode, ExitCode>> = {
   portInUse: exitCode.portInUse,
   snapshotRefused: exitCode.snapshotRefused,
   invalidCertificates: exitCode.invalidOptions,
+  archiveIncomplete: exitCode.archiveIncomplete,
   internal: exitCode.internal,
 };
 

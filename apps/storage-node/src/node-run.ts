@@ -83,6 +83,7 @@ export interface RunOptions {
 
 /** A node from one start to the next stop. */
 export interface NodeRun {
+  readonly archive: Pick<ServingStore['archive'], 'shortfall'>;
   readonly store: RaftStore;
   readonly localStore: ReturnType<typeof createLocalStore>;
   readonly link: SchedulerLink;
@@ -298,6 +299,7 @@ function runOf(
   let stopping: Promise<void> | undefined;
   return {
     store,
+    archive,
     localStore: newClient(),
     link,
     addresses: { ...addresses, scheduler: link.address },

@@ -10,7 +10,7 @@ import type { StorageNodeConfig } from './config.ts';
 import { certificatePlaceOf } from './etcd/peer-options.ts';
 import { FoundDamage } from './healing/found-damage.ts';
 import { HealingState } from './healing/healing-state.ts';
-import { type NodeError, toNodeError } from './node-error.ts';
+import { NodeError, toNodeError } from './node-error.ts';
 import { type NodeRun, type RunOptions, startRun } from './node-run.ts';
 import { stopMsOf } from './node-stop.ts';
 import { ReadinessProbe } from './readiness-probe.ts';
@@ -94,7 +94,7 @@ export class NodeSupervisor {
     return this.#parts.probe;
   }
 
-  /** Ends the run, or the restart that is under way. May be called twice. */
+  /** Ends the run, or the restart that is under way. May be called twice. @throws {NodeError} `archiveIncomplete`, when all is closed. */
   async close(options?: CloseOptions): Promise<void> {
     checkCloseOptions(options);
     const close = async (closing: Closing): Promise<void> => {
@@ -103,6 +103,9 @@ export class NodeSupervisor {
       // A restart may have come through meanwhile.
       await this.#run.stop(closing);
       await this.#cleanup.run();
+      const cause = this.#run.archive.shortfall;
+      if (cause !== undefined)
+        throw new NodeError('archiveIncomplete', `the node has stopped, but ${cause.message}`, { cause });
     };
     await this.#singleClose.run(options, close, stopMsOf(this.#parts.config));
   }

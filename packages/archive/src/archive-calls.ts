@@ -4,7 +4,7 @@ import { type ClusterReach, createRouting, type Routing } from '@flotilla/client
 import { flotillapb, type kvrpcpb, type MethodDefinition } from '@flotilla/protocol';
 import { firstVersionOf, isUnimplemented, releaseOf } from '@flotilla/scheduler-client';
 import { archiveRecordKey } from './archive-record.ts';
-import type { ArchiveSettings } from './archive-settings.ts';
+import { type ArchiveSettings, keepTooShort } from './archive-settings.ts';
 import { BackupError, type BackupErrorCode } from './backup-error.ts';
 
 export { type ArchiveSettings, checkedSettings, defaultKeepMs, type Environment } from './archive-settings.ts';
@@ -36,15 +36,28 @@ export class ArchiveCalls implements Disposable {
     this.#routing = createRouting({ ...reach, config });
   }
 
-  /** Resolves with `undefined` for a trial copy, if the start is unattended. */
-  start(
-    { answersKnocks = false, intervalMs = 0, keepMs, keyFile = '', url }: ArchiveSettings,
+  /** A setting that is left out keeps its stored value. Resolves with `undefined` for a trial copy, if the start is unattended. */
+  async start(
+    settings: ArchiveSettings,
     options: CallOptions & StartOptions,
   ): Promise<flotillapb.ArchiveStatus | undefined> {
+    const { answersKnocks = false, intervalMs = 0, keepMs = 0, keyFile = '', url } = settings;
     const { allowsOutage = false, isUnattended = false, signal, takeOver = '', timeoutMs } = options;
     const request = { url, keepMs, keyFile, intervalMs, answersKnocks, allowsOutage, isUnattended, takeOver };
     const build = (context: kvrpcpb.Context) => ({ context, ...request });
-    return this.#call('start the archive', Archives.startArchive, build, { signal, timeoutMs });
+    try {
+      return await this.#call('start the archive', Archives.startArchive, build, { signal, timeoutMs });
+    } catch (cause) {
+      if (keepMs !== 0 || (cause as Error).message !== keepTooShort) throw cause;
+      // A node of release 0.8 has to be told the settings of its own archive.
+      const running = await this.status({ signal, timeoutMs });
+      if (!running?.keepMs) {
+        const text =
+          "a node of release 0.8 cannot look the archive's keep up; give keep, such as '7d', or upgrade the nodes";
+        throw new BackupError('invalidSetting', text, { cause });
+      }
+      return this.start({ ...settings, keepMs: running.keepMs, intervalMs: intervalMs || running.intervalMs }, options);
+    }
   }
 
   /** Resolves with the last status of the archive, if there was one. */

@@ -7,6 +7,7 @@ import { Deadline, type Runtime, Semaphore, type TimerHandle } from '@flotilla/r
 import { clusterVersionOf, firstVersionOf, type SchedulerClient } from '@flotilla/scheduler-client';
 import { answerOf, earlierReleaseError, type StartOptions } from './archive-calls.ts';
 import { ArchiveHandover, type HandoverOptions } from './archive-handover.ts';
+import { completedSettings, orderOf, settingsOf } from './archive-order.ts';
 import { type ArchiveSettings, checkedRemoteSettings, checkedSettings } from './archive-settings.ts';
 import { BackupError } from './backup-error.ts';
 import { directoryIdOf } from './directory-id.ts';
@@ -38,6 +39,8 @@ const patienceMs = 5_000;
 
 /** Runs the writer of a cluster's archive on one node, whenever it is that node's turn. */
 export class ArchiveKeeper {
+  /** What the latest `finish` has left undone, unless another node will make up for it. */
+  shortfall: BackupError | undefined;
   readonly #options: ArchiveKeeperOptions;
   /** Whatever starts or ends a writer takes its turn here. */
   readonly #turns = new Semaphore(1);
@@ -67,7 +70,7 @@ export class ArchiveKeeper {
     const order = this.#ledger?.record.order;
     if (this.#ledger?.isHeld !== true || order === undefined) return undefined;
     if (this.#writer !== undefined) return { ...this.#writer.status(), storeId };
-    const { keepMs, keyFile, url } = order;
+    const { keepMs = 0, keyFile, url } = settingsOf(order);
     const lagMs = Math.max(0, Math.round(clock.wallMs() - this.#ledger.takenMs));
     const isInherited = order.clusterId !== this.#ledger.clusterId;
     const problem = isInherited
@@ -91,7 +94,13 @@ export class ArchiveKeeper {
 
   startArchive({ context: _, ...request }: flotillapb.StartArchiveRequest): Answer {
     const { answersKnocks, intervalMs, keepMs, keyFile, url } = request;
-    const given = { url, keepMs, keyFile: keyFile || undefined, intervalMs: intervalMs || undefined, answersKnocks };
+    const given = {
+      url,
+      keepMs: keepMs || undefined,
+      keyFile: keyFile || undefined,
+      intervalMs: intervalMs || undefined,
+      answersKnocks,
+    };
     return this.#inTurn(JSON.stringify(request), (ledger) =>
       this.#start(ledger, checkedRemoteSettings(given, this.#options.dataDirectory), request),
     );
@@ -119,8 +128,15 @@ export class ArchiveKeeper {
 
   /** Gives the writer up to `timeoutMs` for the changes that are left, because the node is about to stop. Never rejects. */
   async finish(timeoutMs: number): Promise<void> {
+    const writer = this.#writer;
+    const hasHeirs = this.#ledger?.hasOtherReplicas === true;
     using deadline = new Deadline(this.#options.runtime, { timeoutMs });
-    await this.#writer?.complete('changes', { patienceMs: 0, signal: deadline.signal }).catch(() => {});
+    this.shortfall = undefined;
+    await writer?.complete('changes', { patienceMs: 0, signal: deadline.signal }).catch(() => {
+      const shortfall = writer.shortfall();
+      // The next writer reads the same changes, but it meets the same target.
+      if (!hasHeirs || shortfall.cause instanceof BackupError) this.shortfall = shortfall;
+    });
   }
 
   async close(): Promise<void> {
@@ -160,11 +176,12 @@ export class ArchiveKeeper {
     const order = ledger?.record.order;
     if (ledger === undefined || order?.clusterId !== ledger.clusterId || this.#writer !== undefined) return;
     runtime.logger.info('this node takes over the writing of the archive', { url: order.url });
-    await this.#beginWriter({ ledger, settings: order, beginsAnew: 'never' });
+    await this.#beginWriter({ ledger, settings: settingsOf(order), beginsAnew: 'never' });
   }
 
-  async #start(ledger: Ledger, settings: ArchiveSettings, request: StartOptions): Promise<Status> {
+  async #start(ledger: Ledger, given: ArchiveSettings, request: StartOptions): Promise<Status> {
     const { clusterId, record } = ledger;
+    const settings = completedSettings(given, record.order);
     if (record.order?.clusterId === clusterId && record.order.url !== settings.url) {
       throw new BackupError(
         'archiveInUse',
@@ -176,13 +193,16 @@ export class ArchiveKeeper {
       throw earlierReleaseError();
     }
     const running = this.#writer;
-    const isSame = isDeepStrictEqual(running && checkedSettings(running.settings), settings);
+    const isSame = isDeepStrictEqual(
+      running && checkedSettings({ ...running.settings, keepMs: running.keepMs }),
+      settings,
+    );
     // A writer that the node has begun by itself may not know yet whether it has the archive.
     const isWell = running?.isSeated === true && running.status().problem === '';
     if (!isSame || !isWell || request.takeOver) {
       if (!(await this.#restart(ledger, settings, request))) return undefined;
     }
-    await ledger.save({ order: { ...settings, clusterId } });
+    await ledger.save({ order: orderOf({ ...settings, keepMs: this.#writer?.keepMs ?? settings.keepMs }, clusterId) });
     return this.status();
   }
 

@@ -1,5 +1,5 @@
 // What a database keeps about its archives, as JSON in one record of its own.
-import type { ArchiveSettings } from './archive-settings.ts';
+import type { ArchiveOrder } from './archive-order.ts';
 import { decodeJson, encodeJson, type Mark } from './format/file-content.ts';
 
 /** No client's keys begin with its letter, and only an administrator may name it. */
@@ -35,6 +35,8 @@ export interface KnownArchive {
   readonly formerClusterId?: number | undefined;
   /** What was asked for in that restore. Absent means the latest state. */
   readonly copyOf?: 'latest' | 'moment' | 'trial' | undefined;
+  /** The `keep` with which the database last acquired the archive. Absent once a release up to 0.8 has written a file. */
+  readonly keepMs?: number | undefined;
   /** The database's `keep` when it took the archive from a writer that may still exist. */
   readonly takenWithKeepMs?: number | undefined;
   /** The archive's `steadyMs` when the record was written. */
@@ -49,8 +51,7 @@ export interface KnownArchive {
 export interface ArchiveRecord {
   /** The database that wrote the record. A copy of the record in a restored database has the former one's id. */
   readonly clusterId: number;
-  /** The archive that an administrator has started, and in which cluster. */
-  readonly order?: (ArchiveSettings & { readonly clusterId: number }) | undefined;
+  readonly order?: ArchiveOrder | undefined;
   /** The latest first. */
   readonly archives: readonly KnownArchive[];
 }

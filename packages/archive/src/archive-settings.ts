@@ -6,8 +6,8 @@ import { BackupError } from './backup-error.ts';
 export interface ArchiveSettings {
   /** The `url` of an `ArchivePlace`. */
   readonly url: string;
-  /** Every moment that is at most this old can be restored. */
-  readonly keepMs: number;
+  /** Every moment that is at most this old can be restored. Without it the archive keeps its stored value. */
+  readonly keepMs?: number | undefined;
   readonly keyFile?: string | undefined;
   /** The least time between two uploads of changes; `defaultIntervalMs` unless given. */
   readonly intervalMs?: number | undefined;
@@ -23,11 +23,14 @@ export type ArchivePlace =
 /** The variables of a process, of which the home directory and those that begin with `AWS_` are read. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Seven days. */
+/** Seven days, for a new archive. */
 export const defaultKeepMs: number = 7 * 86_400_000;
 
 /** A second. */
 export const defaultIntervalMs = 1_000;
+
+/** A node of release 0.8 also says this when a request has no `keep`. */
+export const keepTooShort = 'an archive is kept for at least a second';
 
 const minKeepMs = 1_000;
 /** After a crash, the changes of one interval are read again, so they have to be younger than the default lifetime of old versions. */
@@ -66,10 +69,10 @@ export function placeOf(text: string): ArchivePlace {
  * @throws {BackupError} `invalidSetting`.
  */
 export function checkedSettings(given: ArchiveSettings, dataDirectory?: string): ArchiveSettings {
-  const { answersKnocks = false, intervalMs = defaultIntervalMs, keepMs, keyFile } = given;
+  const { answersKnocks = false, intervalMs, keepMs, keyFile } = given;
   const { type, url } = placeOf(given.url);
-  if (!Number.isSafeInteger(keepMs) || keepMs < minKeepMs) throw invalid('an archive is kept for at least a second');
-  if (!Number.isSafeInteger(intervalMs) || intervalMs < intervalRangeMs.min || intervalMs > intervalRangeMs.max)
+  if (!isAbsentOrWithin(keepMs, minKeepMs, Number.MAX_SAFE_INTEGER)) throw invalid(keepTooShort);
+  if (!isAbsentOrWithin(intervalMs, intervalRangeMs.min, intervalRangeMs.max))
     throw invalid('the interval of an archive is from 100ms to 5m');
   if (keyFile === '' || controlCharacter.test(keyFile ?? '')) throw invalid('the key file needs a path');
   if (type === 'directory' && dataDirectory !== undefined && isWithin(url, resolve(dataDirectory))) {
@@ -85,6 +88,10 @@ export function checkedRemoteSettings(given: ArchiveSettings, dataDirectory?: st
   if (paths.some((path) => path !== undefined && !isAbsolute(path)))
     throw invalid('a path for the nodes must be absolute');
   return settings;
+}
+
+function isAbsentOrWithin(ms: number | undefined, min: number, max: number): boolean {
+  return ms === undefined || (Number.isSafeInteger(ms) && ms >= min && ms <= max);
 }
 
 function bucketPlaceOf(rest: string): ArchivePlace {

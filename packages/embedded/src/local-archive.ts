@@ -28,10 +28,13 @@ const archives = new Set<LocalArchive>();
 /** Whether the work that the process has just run out of was that of the listener itself. */
 let isExiting = false;
 
-/** A script that has not closed its database leaves a complete archive too. */
+/** A script that has not closed its database leaves a complete archive too, or ends with an unhandled rejection. */
 function completeAll(): void {
   isExiting = !isExiting;
-  if (isExiting) for (const archive of archives) void archive.complete('restorable');
+  if (!isExiting) return;
+  const completions = [...archives].map((archive) => archive.completeAtExit());
+  // One archive's failure must not end the process before the others are complete.
+  void Promise.allSettled(completions).then(() => Promise.all(completions));
 }
 
 /** Runs the writer of an archive for a cluster of one, and turns its troubles into warnings of the process. */
@@ -39,8 +42,9 @@ export class LocalArchive {
   readonly #writer: ArchiveWriter;
   readonly #runtime: Runtime;
   readonly #timeoutMs: number;
-  /** Whether the latest wait for the target was in vain. */
-  #hasGivenUp = false;
+  /** Why the latest wait for the target was in vain, if it was. */
+  #failure: unknown;
+  #isFinal = false;
 
   private constructor(writer: ArchiveWriter, runtime: Runtime, timeoutMs: number) {
     this.#writer = writer;
@@ -99,7 +103,7 @@ export class LocalArchive {
 
   /** Waits for the removal of old files if the last one, at `lastMs`, is long ago. Resolves with whether this process has had one. */
   async awaitRetention(lastMs: number, signal: AbortSignal): Promise<boolean> {
-    const everyMs = Math.min(retentionEveryMs, this.#writer.settings.keepMs / 4);
+    const everyMs = Math.min(retentionEveryMs, (this.#writer.keepMs ?? Number.POSITIVE_INFINITY) / 4);
     if (Math.abs(this.#runtime.clock.wallMs() - lastMs) >= everyMs) {
       const hasEnded = (): boolean => this.#writer.hasRemovedOldFiles || this.status().problem !== '';
       await poll(this.#runtime, { policy: retryPolicies.inProcess, signal }, hasEnded);
@@ -118,32 +122,41 @@ export class LocalArchive {
     return answerOf(() => this.#complete('restorable').then(() => this.status()));
   }
 
-  /** Brings the archive up to date, or warns that it is not. */
-  async complete(extent: 'restorable' | 'final'): Promise<void> {
+  /** Brings the archive up to date. @throws {BackupError} if it lacks writes. */
+  async completeAtExit(): Promise<void> {
     const keeper = keepProcessAlive(this.#runtime.timers);
     try {
-      await this.#complete(extent);
+      await this.#complete('restorable');
     } catch (error) {
-      const { message } = error as Error;
-      warn('FLOTILLA_ARCHIVE_INCOMPLETE', `${message.charAt(0).toUpperCase()}${message.slice(1)}`);
+      // The holder of a shared directory closes it at the same time.
+      if (!this.#isFinal) throw error;
     } finally {
       keeper.cancel();
     }
   }
 
-  /** Completes the archive unless told otherwise, and stops. */
+  /** Completes the archive unless told otherwise, and stops in any case. @throws {BackupError} if the archive lacks writes. */
   async close({ completes = true } = {}): Promise<void> {
     if (archives.delete(this) && archives.size === 0) process.off('beforeExit', completeAll);
-    // The processes of a shared directory wait for this one, which has just waited for the target on their behalf.
-    const isHopeless = this.#hasGivenUp && this.status().problem !== '';
-    if (completes && !isHopeless) await this.complete('final');
-    await this.#writer.close();
+    try {
+      if (!completes) return;
+      // The processes of a shared directory wait for this one, which has just waited for the target on their behalf.
+      if (this.#failure !== undefined && this.status().problem !== '') throw this.#failure;
+      await this.#complete('final');
+      this.#isFinal = true;
+    } finally {
+      await this.#writer.close();
+    }
   }
 
   async #complete(extent: 'restorable' | 'final'): Promise<void> {
-    this.#hasGivenUp = true;
-    await this.#writer.complete(extent, { patienceMs: this.#timeoutMs });
-    this.#hasGivenUp = false;
+    try {
+      await this.#writer.complete(extent, { patienceMs: this.#timeoutMs });
+      this.#failure = undefined;
+    } catch (error) {
+      this.#failure = error;
+      throw error;
+    }
   }
 }
 

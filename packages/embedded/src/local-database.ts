@@ -50,7 +50,7 @@ export interface LocalDatabase {
   behindArchive(collector: Collector): Collector;
   /** Makes the database the successor of those that a backup came from. */
   inherit(timestampMs: number, formerClusterIds: readonly number[]): Promise<void>;
-  /** The options limit the wait for the archive. The files are closed however long that takes. */
+  /** The options limit the wait for the archive. The files are closed however long that takes. @throws {BackupError} after that, if the archive lacks writes. */
   close(options?: CloseOptions): Promise<void>;
 }
 
@@ -84,9 +84,12 @@ export async function openLocalDatabase(
   const transactions = openTransactionStore({ ...parts, localStore: () => localStore, passWorker: 'thread' });
   const calls = createLocalStore(store, undefined, transactions, runtime);
   let archive: LocalArchive | undefined;
+  /** The archive that this database does not write, because it is a trial copy. */
+  let trialUrl: string | undefined;
   const localStore: LocalStore = {
     ...calls,
-    call: (path, request, sender) => calls.call(path, request, sender) ?? archive?.call(path) ?? withoutArchive(path),
+    call: (path, request, sender) =>
+      calls.call(path, request, sender) ?? archive?.call(path) ?? withoutArchive(path, trialUrl),
     isAlone: true,
     isOfDeadProcess: predecessors?.isOfDeadProcess,
   };
@@ -97,8 +100,11 @@ export async function openLocalDatabase(
   };
   const close = async (): Promise<void> => {
     await upkeep.close();
-    await archive?.close();
-    await closeNode();
+    try {
+      await archive?.close();
+    } finally {
+      await closeNode();
+    }
   };
   const startArchive = async (options: LocalArchiveOptions, isChecked: boolean): Promise<void> => {
     try {
@@ -108,6 +114,7 @@ export async function openLocalDatabase(
       if (!isChecked || (await archive.whenStarted()) !== 'trial') return;
       await archive.close({ completes: false });
       archive = undefined;
+      trialUrl = options.settings.url;
     } catch (error) {
       await archive?.close({ completes: false });
       await closeNode();
@@ -146,10 +153,13 @@ export async function openLocalDatabase(
   };
 }
 
-function withoutArchive(path: string): Promise<flotillapb.ArchiveResponse> | undefined {
-  return path === flotillapb.Archives.getArchive.path
-    ? Promise.resolve(flotillapb.ArchiveResponse.create())
-    : undefined;
+/** A trial copy confirms a flush, since none of its writes belongs in the archive. */
+function withoutArchive(path: string, trialUrl: string | undefined): Promise<flotillapb.ArchiveResponse> | undefined {
+  const { flushArchive, getArchive } = flotillapb.Archives;
+  if (path !== getArchive.path && path !== flushArchive.path) return undefined;
+  const isConfirmed = path === flushArchive.path && trialUrl !== undefined;
+  const status = isConfirmed ? flotillapb.ArchiveStatus.create({ url: trialUrl }) : undefined;
+  return Promise.resolve(flotillapb.ArchiveResponse.create({ status }));
 }
 
 /** Keeps the process alive until work has ended that may be waiting for nothing but the node's timers. */

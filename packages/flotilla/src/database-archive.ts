@@ -3,8 +3,8 @@ import {
   ArchiveCalls,
   type ArchiveSettings,
   archiveWarningCodes,
+  BackupError,
   checkedSettings,
-  defaultKeepMs,
 } from '@flotilla/archive/calls';
 import { CancelledError } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
@@ -40,7 +40,7 @@ export function archiveOf(
     throw new TypeError("archive must be a directory, 's3://bucket/prefix', or { url } with one of them");
   }
   checkOptions(options);
-  const keepMs = durationOf(keep, "archive.keep must be a duration such as '12h' or '7d'") ?? defaultKeepMs;
+  const keepMs = durationOf(keep, "archive.keep must be a duration such as '12h' or '7d'");
   const intervalMs = durationOf(interval, "archive.interval must be a duration such as '10s'");
   if ('keyFile' in options && typeof keyFile !== 'string')
     throw new TypeError(
@@ -120,12 +120,17 @@ export class DatabaseArchive {
    *
    * @throws {BackupError} or {ClientError}, after `close`.
    */
-  async startInCluster(reach: ClusterReach, signal: AbortSignal | undefined, close: Close): Promise<Close> {
+  async startInCluster(reach: ClusterReach, signal: AbortSignal | undefined, closeNode: Close): Promise<Close> {
+    // The node has less patience with the archive than `completedBefore`, whose verdict counts.
+    const close = (): Promise<void> =>
+      closeNode().catch((error: unknown) => {
+        if (!hasCode(error, 'archiveIncomplete')) throw error;
+      });
     try {
       using calls = new ArchiveCalls(reach);
       const { isFresh, isUnused, takeOver } = this.claiming;
       const status = await calls.start(this.settings, { isUnattended: true, allowsOutage: !isFresh, takeOver, signal });
-      if (status === undefined) return close;
+      if (status === undefined) return closeNode;
       // On a disk that does not last, a write is safe only once the new chain has its full backup.
       if (isUnused && this.restoresIfEmpty) await calls.flush({ timeoutMs: maxCloseMs, signal });
       return this.completedBefore(reach, close);
@@ -145,20 +150,23 @@ export class DatabaseArchive {
     process.emitWarning(text, { type: 'FlotillaWarning', code: archiveWarningCodes.behind });
   }
 
-  /** A `close` that first waits until the archive has this process's writes, or warns that it has not. */
+  /** A `close` that first waits until the archive has this process's writes. If it has not, that `close` rejects when all is closed. */
   completedBefore(reach: ClusterReach, close: Close): Close {
-    return () => this.#complete(reach).then(close);
+    return () => this.#complete(reach).finally(close);
   }
 
   async #complete(reach: ClusterReach): Promise<void> {
+    const { url } = this.settings;
     using calls = new ArchiveCalls(reach);
     try {
       // A database that does not answer is not waited for as long as an upload is.
-      if ((await calls.status({ timeoutMs: this.timeoutMs })) === undefined) throw new Error('no process writes it');
-      await calls.flush({ timeoutMs: maxCloseMs });
-    } catch (error) {
-      const text = `The archive ${this.settings.url} may lack the last writes: ${(error as Error).message}`;
-      process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_ARCHIVE_INCOMPLETE' });
+      const isWritten = (await calls.status({ timeoutMs: this.timeoutMs })) !== undefined;
+      const flushed = await calls.flush({ timeoutMs: isWritten ? maxCloseMs : this.timeoutMs });
+      if (flushed?.url !== url) throw new Error('no process writes it');
+    } catch (cause) {
+      if (cause instanceof BackupError) throw cause;
+      const text = `the archive ${url} may lack the last writes: ${(cause as Error).message}`;
+      throw new BackupError('archiveUnavailable', text, { cause });
     }
   }
 }

@@ -363,6 +363,8 @@ export class Database implements AsyncDisposable {
    * Closes workers, releases locks, takes registrations out and lets go of the data. Running jobs get all but the last two seconds of the
    * time, which is five seconds by default. At a limit the database is closed all the same, no acknowledged write is lost, and the warning
    * `FLOTILLA_CLOSE_INCOMPLETE` names what was given up. A later call waits for the first, and its limits can shorten that one.
+   *
+   * @throws {FlotillaError} with a code of backups, such as `archiveUnavailable`, if the database's archive lacks writes. All is closed then.
    */
   async close(options?: CloseOptions): Promise<void> {
     checkCloseOptions(options);

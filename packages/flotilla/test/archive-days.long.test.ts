@@ -41,6 +41,13 @@ async function addOrder(path: string, options: OpenOptions): Promise<number> {
   return count;
 }
 
+/** As `addOrder`, for a database whose archive does not get the order. */
+async function addUnarchivedOrder(path: string, options: OpenOptions, code = 'archiveInUse'): Promise<void> {
+  const db = await open(path, { timeoutMs: 60_000, ...options });
+  await db.collection('orders').put(String((await countOf(db)) + 1), 0);
+  await expect(db.close()).rejects.toMatchObject({ code });
+}
+
 function startProgram(text: string): ProcessUnderTest {
   const child = new ProcessUnderTest('program', [
     '--input-type=module',
@@ -129,7 +136,7 @@ test('an overtaken copy catches up if it was never opened, and is refused otherw
   expect((await readdir(at('unused'))).filter((name) => /restor/i.test(name))).toEqual([]);
 });
 
-test.each([{}, { listen: '127.0.0.1:0' }])(
+test.each([{}, { shared: true }, { listen: '127.0.0.1:0' }])(
   'with %j a database that has lost its archive serves, and takes it back; a trial takes none',
   async (options) => {
     const { archive, at } = await place();
@@ -137,12 +144,13 @@ test.each([{}, { listen: '127.0.0.1:0' }])(
     await addOrder(at('production'), { archive });
     await restore(archive, at('trial'), { trial: true });
     await addOrder(at('trial'), { ...options, archive });
-    expect(warnings.splice(0)).toEqual([expect.stringMatching(/restored for a trial/)]);
+    const notes = warnings.splice(0).filter((text) => !/holds the shared directory/.test(text));
+    expect(notes).toEqual([expect.stringMatching(/restored for a trial/)]);
     await restore(archive, at('staging'));
     expect(await addOrder(at('staging'), { archive })).toBe(2);
     expect(warnings.splice(0)).toEqual([expect.stringMatching(/has taken over/)]);
 
-    await addOrder(at('production'), { ...options, archive });
+    await addUnarchivedOrder(at('production'), { ...options, archive });
     const [, takeOver] = /takeOver: '(.+?)'/.exec(warnings.join()) ?? [];
     expect(await addOrder(at('production'), { ...options, archive: { url: archive, takeOver } })).toBe(3);
     await restore(archive, at('latest'));
@@ -161,7 +169,7 @@ test.each([
   if (when === 'closed') await cp(at('production'), at('staging'), { recursive: true });
   const production = await openAt(at('production'), { ...options, archive });
   if (when === 'open') await cp(at('production'), at('staging'), { recursive: true });
-  await addOrder(at('staging'), { ...options, archive });
+  await addUnarchivedOrder(at('staging'), { ...options, archive });
   expect(warnings.splice(0)[0]).toMatch(/^This database serves without an archive.*may still be running/);
   await production.collection('orders').put('of production', 0);
   await production.close();
@@ -179,7 +187,7 @@ test('a copy of the directory says that it takes the archive, and the original i
   await addOrder(at('copy'), { archive });
   expect(warnings.splice(0)).toEqual([expect.stringMatching(/is a copy or was moved, and has taken over the archive/)]);
 
-  await (await openAt(at('production'), { archive })).close();
+  await addUnarchivedOrder(at('production'), { archive });
   const [told = ''] = warnings;
   expect(told).toMatch(/archive has newer writes, up to .*, which this database lacks.*empty directory.*takeOver/);
   expect(warnings.join()).not.toMatch(/is behind/);
@@ -203,7 +211,7 @@ test('no archive is begun in the place of a missing mount, until the operator as
   const warnings = warningTexts();
   await addOrder(at('data'), { archive });
   await rm(archive, { recursive: true });
-  await addOrder(at('data'), { archive, timeoutMs: 3_000 });
+  await addUnarchivedOrder(at('data'), { archive, timeoutMs: 3_000 }, 'archiveUnavailable');
   expect(await readdir(at('mnt'))).toEqual([]);
   const [, takeOver] = /missing or empty.*takeOver: '(.+?)'/.exec(warnings.splice(0).join()) ?? [];
   await addOrder(at('data'), { archive: { url: archive, takeOver } });
@@ -272,10 +280,9 @@ test('a start that was killed leaves a copy that catches up unless it has served
   await earlier.collection('orders').put('only here', 1);
   await earlier.close();
   await writeFile(notePath, note);
-  await openAt(at('served'), options).then(
-    (db) => db.close(),
-    (error) => expect(error).toMatchObject({ name: 'BackupError' }),
-  );
+  await open(at('served'), options)
+    .then((db) => db.close())
+    .catch((error) => expect(error).toMatchObject({ name: 'BackupError' }));
   expect(await (await openAt(at('served'))).collection('orders').get('only here')).toBe(1);
 });
 
@@ -311,4 +318,31 @@ test('a restore that is killed at its first request guards its directory, and ke
   await expect(openAt(at('restored'))).rejects.toMatchObject({ code: 'restoreRefused' });
   await restore(archive, at('restored'), { at: '0s' });
   expect(await countOf(await openAt(at('restored')))).toBe(1);
+});
+
+test.each([{}, { shared: true }])(
+  'with %j a script that does not close fails if its archive lacks writes',
+  async (options) => {
+    const { archive, at } = await place();
+    warningTexts();
+    const script = `import { open } from 'flotilla';
+    const db = await open(${JSON.stringify(at('data'))}, ${JSON.stringify({ ...options, archive })});
+    await db.put('key', 'value');`;
+    expect(await startProgram(script).ended).toMatchObject({ code: 0 });
+    await restore(archive, at('staging'));
+    await addOrder(at('staging'), { archive });
+    expect(await startProgram(script).ended).toMatchObject({ code: 1, errors: expect.stringMatching(/archiveInUse/) });
+  },
+);
+
+test("a node that cannot write the cluster's archive stops with a failure, also without the option", async () => {
+  const { archive, at } = await place();
+  warningTexts();
+  const listen = '127.0.0.1:0';
+  await addOrder(at('data'), { listen, archive });
+  await restore(archive, at('staging'));
+  await addOrder(at('staging'), { archive });
+  const db = await open(at('data'), { listen });
+  await expect.poll(() => vi.mocked(process.emitWarning).mock.lastCall?.[0], { timeout: 60_000 }).toMatch(/takeOver/);
+  await expect(db.close()).rejects.toMatchObject({ code: 'archiveIncomplete', exitCode: 69 });
 });

@@ -15,6 +15,7 @@ import { restoredState, restoreInto } from '../src/archive/restored-state.ts';
 import { SimulatedArchive } from '../src/archive/simulated-archive.ts';
 
 const key = 'account/1';
+const dayMs = 86_400_000;
 
 interface Setting {
   readonly keepMs?: number;
@@ -94,6 +95,31 @@ test('old files go, and the times within keep stay', async () => {
   expect(await valueAt(timesMs[9] as number)).toBe('value 9');
   await expect(valueAt(timesMs[0] as number)).rejects.toMatchObject({ code: 'noSuchTime' });
   expect((await verifyArchive(await catalog())).problems).toEqual([]);
+});
+
+test('a start without keep removes no file that the stored keep needs', async () => {
+  const { archive, cluster, lose, put, valueAt } = await archived({
+    keepMs: 90 * dayMs,
+    limits: { retentionEveryMs: 1_000 },
+  });
+  const order = flotillapb.StartArchiveRequest.create({ url: archive.target.url });
+  const firstMs = await put('first');
+  for (const week of [1, 2, 3, 4]) {
+    for (const { runtime } of cluster.nodes) runtime.clock.jumpWall(7 * dayMs);
+    await put(`week ${week}`);
+  }
+  await cluster.run(
+    archive.order('stop', (keeper) => keeper.stopArchive()),
+    120_000,
+  );
+  await cluster.run(
+    archive.order('start', (keeper) => keeper.startArchive(order)),
+    120_000,
+  );
+  await cluster.sleep(5_000);
+  expect(archive.status?.keepMs).toBe(90 * dayMs);
+  await lose();
+  expect(await valueAt(firstMs)).toBe('first');
 });
 
 test.each(['damaged', 'missing'])('a %s file is named, and the times before it can be restored', async (harm) => {

@@ -1,4 +1,4 @@
-import { type ArchiveCalls, checkedSettings, defaultKeepMs } from '@flotilla/archive/calls';
+import { type ArchiveCalls, checkedSettings } from '@flotilla/archive/calls';
 import { archiveFindings, isProblem } from '@flotilla/scheduler-client';
 import { type Command, type CommandContext, printResult, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -23,21 +23,15 @@ const leastStopMs = 600_000;
 export const startArchive: Command<StartArguments> = async (context, args) => {
   const { archive, interval, keep, keyFile, takeOver } = args;
   const { interrupt: signal, options, terminal } = context;
-  const settings = checkedSettings({ url: archive, keepMs: keep ?? defaultKeepMs, keyFile, intervalMs: interval });
+  const settings = checkedSettings({ url: archive, keepMs: keep, keyFile, intervalMs: interval });
   const timeoutMs = Math.max(options.timeoutMs, leastStartMs);
-  const status = await withCalls(context, async (calls) => {
-    // The default would remove the older files of an archive that keeps more.
-    const running = await calls.status({ signal, timeoutMs });
-    const keepMs = keep ?? running?.keepMs ?? settings.keepMs;
-    const intervalMs = interval ?? running?.intervalMs;
-    return calls.start({ ...settings, keepMs, intervalMs }, { signal, takeOver, timeoutMs });
-  });
+  const status = await withCalls(context, (calls) => calls.start(settings, { signal, takeOver, timeoutMs }));
   if (status?.note && !options.json) terminal.writeError(`note: ${status.note}\n`);
   if (status?.problem && !options.json) terminal.writeError(`warning: ${status.problem}\n`);
   return printResult(context, status && archiveJson(status), status === undefined ? '' : archiveLine(status));
 };
 
-/** `archive stop`: stops also if the target is down, and says then what the archive lacks. */
+/** `archive stop`: stops also if the target is down. It then says what the archive lacks, and ends with a failure. */
 export const stopArchive: Command<Record<string, never>> = async (context) => {
   const { interrupt: signal, options, terminal } = context;
   const status = await withCalls(context, async (calls) => {
@@ -47,12 +41,14 @@ export const stopArchive: Command<Record<string, never>> = async (context) => {
   });
   if (status === undefined) return printResult(context, { stopped: null }, 'the cluster has no archive\n');
   const { problem, url } = status;
-  if (problem !== '' && !options.json) terminal.writeError(`warning: ${problem}\n`);
-  return printResult(
+  await printResult(
     context,
     { stopped: url, problem: problem || null },
     `stopped the archive ${url}; its files stay\n`,
   );
+  if (problem === '') return exitCode.ok;
+  if (!options.json) terminal.writeError(`error: ${problem}\n`);
+  return exitCode.notDone;
 };
 
 /** `archive status`. */

@@ -23,7 +23,7 @@ export function addArchiveCommands(program: Command, run: Run): void {
     .argument('<archive>', 's3://bucket/prefix, or a directory that every node has mounted')
     .option(
       '--keep <duration>',
-      'how far back every moment can be restored, such as 12h; default: that of the running archive, or 7d',
+      "how far back every moment can be restored, such as 12h; default: the archive's own, or 7d for a new one",
       durationMs,
     )
     .option('--key-file <path>', 'encrypt with this file of random bytes, which every node has under this path')
@@ -37,7 +37,7 @@ export function addArchiveCommands(program: Command, run: Run): void {
     .action(runs(run, async () => (await writing()).startArchive, 'archive'));
   archive
     .command('stop')
-    .description('write the last changes, and stop; the files of the archive stay')
+    .description('write the last changes, and stop; the files stay; ends with 73 if the archive lacks writes')
     .action(runs(run, async () => (await writing()).stopArchive));
   archive
     .command('status')

@@ -33,7 +33,7 @@ export function archiveLine(status: flotillapb.ArchiveStatus): string {
   const facts = [
     `lag ${(lagMs / 1_000).toFixed(1)} s`,
     intervalMs > 1_000 ? `uploads every ${formatDuration(intervalMs)}` : [],
-    `keeps ${formatDuration(keepMs)}`,
+    keepMs === 0 ? [] : `keeps ${formatDuration(keepMs)}`,
     isEncrypted ? 'encrypted' : [],
     fullBackupMs === 0 ? [] : `full backup of ${timeOf(fullBackupMs)}`,
     isBackingUp ? 'a full backup is under way' : [],

@@ -52,6 +52,8 @@ export interface ChangeFileHeader {
   readonly answersKnocks?: 'always' | 'whileRunning' | 'whileBusy' | undefined;
   /** Whether the chain began before its database had served a call. */
   readonly isFresh?: boolean | undefined;
+  /** The `keep` of the file's writer. Releases up to 0.8 have it only in their manifests. */
+  readonly keepMs?: number | undefined;
 }
 
 /** What follows the header of a file of changes. */

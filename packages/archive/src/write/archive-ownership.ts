@@ -1,16 +1,18 @@
 import { formatTime, type Random } from '@flotilla/runtime';
 import { hasWritten, type KnownArchive } from '../archive-record.ts';
+import { defaultKeepMs } from '../archive-settings.ts';
 import type { ChangeFileHeader } from '../format/file-content.ts';
 import { type ArchiveView, viewArchive } from '../ownership/archive-view.ts';
 import { knock, staysSilent } from '../ownership/former-writer.ts';
 import type { Opening } from '../ownership/opening.ts';
 import { endsVisibly, type Standing, StandingError, standingOf } from '../ownership/standing.ts';
+import { BackupShelf } from './backup-shelf.ts';
 import type { SessionParts } from './session-parts.ts';
 
 /** The right to write the next file. */
 export interface Ownership {
   /** As the ledger has it now. */
-  readonly known: KnownArchive;
+  readonly known: KnownArchive & { readonly keepMs: number };
   /** The last file that can be read. */
   readonly tip: ChangeFileHeader | undefined;
   /** What the operator is told once the database has written that file. */
@@ -57,7 +59,9 @@ export async function acquireArchive(
     throw new StandingError('trial', { url: files.url, tip: undefined });
   for (let hasSeenLife = false; ; hasSeenLife = true) {
     const view = await viewArchive(files, ledger.record.archives);
-    const ownership = ownershipOf(view, parts, options);
+    const keepMs = parts.givenKeepMs ?? (await storedKeepMs(view, parts)) ?? defaultKeepMs;
+    const found = ownershipOf(view, parts, options, keepMs);
+    const ownership = { ...found, known: { ...found.known, keepMs } };
     if (ownership.isSuccession && view.tip?.id !== options.silentFileId) {
       // The sign of life may have been the former writer's close.
       const refusal = hasWritten(ledger.archiveAt(files.url)) ? 'deposed' : 'stillWritten';
@@ -71,11 +75,29 @@ export async function acquireArchive(
   }
 }
 
+/**
+ * The `keep` that the archive's last writer has had, or this database, whichever is longer. So a copy with a short `keep` does not shorten
+ * that of a database which takes its archive back.
+ */
+async function storedKeepMs(
+  { isEmpty, tip, url }: ArchiveView,
+  { files, ledger }: SessionParts,
+): Promise<number | undefined> {
+  const stored = [tip?.keepMs, ledger.archiveAt(url)?.keepMs];
+  if (!isEmpty && tip?.keepMs === undefined) {
+    const shelf = new BackupShelf(files);
+    for (const name of await shelf.names()) stored.push((await shelf.manifestOf(name))?.keepMs);
+  }
+  const keepsMs = stored.filter((keepMs) => keepMs !== undefined);
+  return keepsMs.length === 0 ? undefined : Math.max(...keepsMs);
+}
+
 function ownershipOf(
   view: ArchiveView,
-  { isStarting, keepMs, ledger, runtime }: SessionParts,
+  { isStarting, ledger, runtime }: SessionParts,
   { isFresh = false, mayBeginAnew = false, takeOver }: AcquireOptions,
-): Ownership & { readonly isSuccession: boolean } {
+  keepMs: number,
+): Omit<Ownership, 'known'> & { readonly known: KnownArchive; readonly isSuccession: boolean } {
   const { tip, url } = view;
   const expected = ledger.archiveAt(url);
   const own = tip && ledger.archiveOf(tip.archiveId);

@@ -84,6 +84,7 @@ export class ArchiveWriter {
   readonly #isEstablished: boolean;
   #session: ArchiveSession | undefined;
   #isOwner = false;
+  #acquiredKeepMs: number | undefined;
   /** Whether the writer goes on with a chain of its database. */
   #goesOn = false;
   #isSeated = false;
@@ -131,6 +132,11 @@ export class ArchiveWriter {
   /** Whether the archive has accepted the database, though it may take no file. */
   get isClaimed(): boolean {
     return this.#isOwner && !this.#isHalted;
+  }
+
+  /** The `keep` that is in force; `undefined` while none is given and the target has not answered. */
+  get keepMs(): number | undefined {
+    return this.settings.keepMs ?? this.#acquiredKeepMs;
   }
 
   /** Whether the archive has taken a file of this writer. */
@@ -211,7 +217,7 @@ export class ArchiveWriter {
   }
 
   status(): flotillapb.WholeArchiveStatus {
-    const { intervalMs = defaultIntervalMs, keepMs, keyFile, url } = this.settings;
+    const { intervalMs = defaultIntervalMs, keyFile, url } = this.settings;
     const { clock } = this.#runtime;
     const { failure } = this.#progress;
     const session = this.#session;
@@ -219,7 +225,7 @@ export class ArchiveWriter {
     if (current !== undefined) this.#safeAtMs = session?.log.coveredAtMs ?? this.#safeAtMs;
     return flotillapb.ArchiveStatus.create({
       url,
-      keepMs,
+      keepMs: this.keepMs ?? 0,
       intervalMs,
       isEncrypted: keyFile !== undefined,
       lagMs: Math.max(0, Math.round(clock.monotonicMs() - this.#safeAtMs)),
@@ -239,6 +245,8 @@ export class ArchiveWriter {
    * @throws {BackupError} that tells why the archive lacks some; the reason of the signal.
    */
   async complete(extent: 'changes' | 'restorable' | 'final', { patienceMs, signal }: Patience): Promise<void> {
+    // No write of a trial copy belongs in the archive.
+    if (this.#options.ledger.archiveAt(this.settings.url)?.copyOf === 'trial') return;
     const { clock, timers } = this.#runtime;
     const progress = this.#progress;
     const beganMs = clock.monotonicMs();
@@ -246,7 +254,7 @@ export class ArchiveWriter {
     const look = timers.every(100, () => {
       const isStuck =
         clock.monotonicMs() - Math.max(beganMs, progress.advancedMs) >= patienceMs && progress.failedMs >= beganMs;
-      if (this.#isHalted || isStuck) deadline.end(this.#incomplete());
+      if (this.#isHalted || isStuck) deadline.end(this.shortfall());
     });
     try {
       await poll(this.#runtime, { policy: retryPolicies.change, signal: deadline.signal }, async () => {
@@ -265,6 +273,14 @@ export class ArchiveWriter {
     } finally {
       look.cancel();
     }
+  }
+
+  /** Tells since when the archive lacks writes, and why. */
+  shortfall(): BackupError {
+    const cause = this.#progress.failure?.error;
+    const lacking = `the archive ${this.settings.url} lacks the writes since ${formatTime(this.#safeMs)}`;
+    const text = isDeposed(cause) ? cause.message : `${lacking}: ${cause?.message ?? 'it has fallen behind'}`;
+    return new BackupError(cause instanceof BackupError ? cause.code : 'archiveUnavailable', text, { cause });
   }
 
   /** Stops at once. */
@@ -300,7 +316,7 @@ export class ArchiveWriter {
       access,
       database: this.#database,
       ledger,
-      keepMs,
+      givenKeepMs: keepMs,
       intervalMs,
       answersKnocks: answersKnocks ? 'always' : access.target.isFreeOfCharge === true ? 'whileRunning' : whileBusy,
       isStarting: () => this.#isStarting,
@@ -322,6 +338,7 @@ export class ArchiveWriter {
         this.#isSucceeding = true;
       },
       onAcquired: ({ known, note, silentFileId }) => {
+        this.#acquiredKeepMs = known.keepMs;
         this.#goesOn = known.position !== undefined;
         this.#silentFileId = silentFileId;
         this.#isOwner = true;
@@ -358,13 +375,6 @@ export class ArchiveWriter {
   async #within(timeoutMs: number, isDone: () => boolean): Promise<void> {
     using deadline = new Deadline(this.#runtime, { timeoutMs, signal: this.#closing.signal });
     await this.#changed.until(deadline.signal, isDone).catch(() => {});
-  }
-
-  #incomplete(): BackupError {
-    const cause = this.#progress.failure?.error;
-    const lacking = `the archive ${this.settings.url} lacks the writes since ${formatTime(this.#safeMs)}`;
-    const text = isDeposed(cause) ? cause.message : `${lacking}: ${cause?.message ?? 'it has fallen behind'}`;
-    return new BackupError(cause instanceof BackupError ? cause.code : 'archiveUnavailable', text, { cause });
   }
 
   /** The Unix time up to which a restore is known to bring everything back. */

@@ -67,8 +67,8 @@ export class BackupSchedule {
    * @throws {OvertakenError}
    */
   async runRetention({ known }: Ownership): Promise<never> {
-    const { files, keepMs, limits, log, runtime, signal } = this.#parts;
-    const everyMs = Math.min(limits.retentionEveryMs, keepMs / 4);
+    const { files, limits, log, runtime, signal } = this.#parts;
+    const everyMs = Math.min(limits.retentionEveryMs, known.keepMs / 4);
     await repeat(runtime, { pauseMs: everyMs, signal }, () =>
       this.#persist('retention', everyMs, async () => {
         await log.confirm();
@@ -172,7 +172,7 @@ export class BackupSchedule {
   }
 
   get #periodMs(): number {
-    return Math.min(this.#parts.limits.fullBackupEveryMs, this.#parts.keepMs);
+    return Math.min(this.#parts.limits.fullBackupEveryMs, this.#parts.log.keepMs);
   }
 
   /** A clock that is wrong in either direction brings a backup forward, and never puts one off. */

@@ -63,6 +63,8 @@ const driftShare = 0.001;
 
 /** The stream of one session. */
 export class ChangeLog {
+  /** The `keep` that is in force. Until the archive is acquired it is not known, and no time counts as too old. */
+  keepMs: number = Number.POSITIVE_INFINITY;
   /** Whether a full backup is being read, which may have raw keys that no file tells of yet. */
   isBackingUp = false;
   readonly #parts: SessionParts;
@@ -192,6 +194,7 @@ export class ChangeLog {
   async run({ tip, known }: Ownership): Promise<never> {
     const { runtime, signal } = this.#parts;
     this.#known = known;
+    this.keepMs = known.keepMs;
     this.#tip = tip;
     this.#isOnChain = known.position !== undefined && tip !== undefined;
     this.#intendedSequence = known.sequence;
@@ -275,7 +278,7 @@ export class ChangeLog {
   #knownAfter({ id, sequence, steadyMs }: ChangeFileHeader, marks: ReadonlyMap<MarkItem, Mark>): KnownArchive {
     const { archiveId, position: earlier, takenWithKeepMs, url } = this.#known as KnownArchive;
     const position = [...marks.keys()].at(-1)?.position ?? earlier;
-    const isSameKeep = takenWithKeepMs === this.#parts.keepMs;
+    const isSameKeep = takenWithKeepMs === this.keepMs;
     return {
       archiveId,
       url,
@@ -284,6 +287,7 @@ export class ChangeLog {
       nextIds: [],
       position,
       steadyMs,
+      keepMs: this.keepMs,
       directory: this.#parts.ledger.directory,
       ...(isSameKeep && { takenWithKeepMs }),
     };
@@ -356,13 +360,13 @@ export class ChangeLog {
       steadyMs: this.steadyMs,
       answersKnocks,
       isFresh: (isChainStart ? isUnused() : before?.isFresh) || undefined,
+      keepMs: this.keepMs,
     };
     return { header, blocks, marks };
   }
 
   get #isTrusting(): boolean {
-    const { keepMs, runtime } = this.#parts;
-    return runtime.clock.monotonicMs() - this.#contactMs < Math.min(trustMs, keepMs / 2);
+    return this.#parts.runtime.clock.monotonicMs() - this.#contactMs < Math.min(trustMs, this.keepMs / 2);
   }
 
   async #checkNoLaterFile(): Promise<void> {

@@ -63,7 +63,7 @@ export async function writeFullBackup(parts: BackupParts, name: string, base: Ch
     accountsRevision: summary.accountsRevision,
     rawDigest: summary.hasRawKeys ? 'some' : '',
     steadyMs: from.header.steadyMs,
-    keepMs: parts.keepMs,
+    keepMs: parts.log.keepMs,
   };
   // The next writer removes the parts of a backup that it finds unfinished.
   await log.confirm();

@@ -93,6 +93,11 @@ export class Ledger {
     return peers.length === 1 && id !== undefined && storeId !== undefined ? { storeId, id } : undefined;
   }
 
+  /** Whether another store can lead the record's region when this one has gone. */
+  get hasOtherReplicas(): boolean {
+    return this.#leader()?.region?.peers.length !== 1;
+  }
+
   /** Whether this store has had another directory. */
   isMovedFrom(former: WriterDirectory | undefined): boolean {
     const { directory } = this;

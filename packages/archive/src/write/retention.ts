@@ -6,15 +6,15 @@
 // - the time by the wall clock, less the longest step from one backup to the next or to the present, since that step may be a wrong reading.
 import { runBounded } from '@flotilla/runtime';
 import type { ArchiveFiles } from '../archive-files.ts';
-import type { KnownArchive } from '../archive-record.ts';
 import type { Manifest } from '../format/file-content.ts';
 import { baseSequenceOf, changeFileOf, knockFileOf, manifestFileOf } from '../format/file-names.ts';
+import type { Ownership } from './archive-ownership.ts';
 import type { BackupShelf } from './backup-shelf.ts';
 import type { SessionParts } from './session-parts.ts';
 
 /** Where the archive stands for its writer. */
 export interface RetentionBasis {
-  readonly known: Pick<KnownArchive, 'takenWithKeepMs'>;
+  readonly known: Pick<Ownership['known'], 'keepMs' | 'takenWithKeepMs'>;
   /** The archive's `steadyMs` at present. */
   readonly steadyMs: number;
 }
@@ -73,11 +73,12 @@ export async function removeParts(files: ArchiveFiles, name: string): Promise<vo
 
 /** The latest whole backup that serves the earliest time that is kept. */
 async function oldestNeeded(
-  { keepMs, runtime }: SessionParts,
+  { runtime }: SessionParts,
   shelf: BackupShelf,
   names: readonly string[],
   { known, steadyMs }: RetentionBasis,
 ): Promise<Manifest | undefined> {
+  const { keepMs } = known;
   const manifests: Manifest[] = [];
   for (const name of names) manifests.push(...[(await shelf.manifestOf(name)) ?? []].flat());
   // A database that may have taken the archive by mistake keeps what the former writers would have kept.

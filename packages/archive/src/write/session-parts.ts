@@ -12,7 +12,8 @@ export interface SessionParts {
   /** Outlasts an outage of minutes, for work that is costly to begin again. */
   readonly patientFiles: ArchiveFiles;
   readonly ledger: Ledger;
-  readonly keepMs: number;
+  /** Absent if the archive keeps its stored value. The log has the value that is in force. */
+  readonly givenKeepMs: number | undefined;
   readonly intervalMs: number;
   /** When the writer looks for knocks, as its files tell. */
   readonly answersKnocks: ChangeFileHeader['answersKnocks'];
