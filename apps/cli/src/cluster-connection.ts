@@ -1,6 +1,6 @@
 import type { ClusterRecords } from '@flotilla/archive';
 import type { ArchiveCalls } from '@flotilla/archive/calls';
-import type { BackupSource, Pair, RegionHashReport, StoreReport } from '@flotilla/client';
+import type { BackupSource, RegionHashReport, StoreReport } from '@flotilla/client';
 import type { flotillapb } from '@flotilla/protocol';
 import type { OperatorClient, RegionWithLeader } from '@flotilla/scheduler-client';
 import type {
@@ -14,6 +14,7 @@ import type {
 } from '@flotilla/transaction/internal';
 import type { EntryQueries } from './entry-queries.ts';
 import type { RecordLimits } from './load/record-line.ts';
+import type { StoredEntry } from './stored-entry.ts';
 
 /** A range of keys; an empty `end` is the end of all keys. */
 export interface KeyRange {
@@ -57,12 +58,12 @@ export interface KeyAccess {
   /** Only the keys of a collection take `ttlMs`. */
   put(key: Uint8Array, value: Uint8Array, signal?: AbortSignal, ttlMs?: number): Promise<void>;
   /** Puts pairs in batches. @throws {BatchIncompleteError} that tells which failed; after another error any may have. */
-  putMany(pairs: readonly Pair[], signal?: AbortSignal): Promise<unknown>;
+  putMany(pairs: readonly StoredEntry[], signal?: AbortSignal): Promise<unknown>;
   delete(key: Uint8Array, signal?: AbortSignal): Promise<void>;
   /** Deletes the keys of the range, also of one without bounds; `onProgress` hears how many so far. */
   deleteRange(range: KeyRange, onProgress: (deleted: number) => void, signal?: AbortSignal): Promise<unknown>;
   /** Pairs of the range in key order, at most `limit` of them, page after page. */
-  scanPages(range: KeyRange, limit: number | undefined, signal?: AbortSignal): AsyncIterable<readonly Pair[]>;
+  scanPages(range: KeyRange, limit: number | undefined, signal?: AbortSignal): AsyncIterable<readonly StoredEntry[]>;
 }
 
 /** The calls of a command that only reads. */

@@ -234,8 +234,11 @@ function addLoad(program: Command, run: Run): void {
       new Option('--format <format>', 'default: detected from the file name and the first lines').choices(loadFormats),
     )
     .option('--key <name>', 'column or field that holds the keys; without a heading its number')
-    .option('--value <name>', 'column or field that holds the values')
-    .option('--documents', 'store whole records as JSON; the default with --in and --key, unless they have a "value"')
+    .option('--value <name>', 'column or field that holds the values; other columns and fields are left out')
+    .option(
+      '--documents',
+      'store whole records as JSON; the default with --in and --key, if they have more than a "value"',
+    )
     .option('--types <list>', 'types of columns, such as zip:text,price:number; also boolean and json')
     .option('--decimal-comma', 'the numbers in a table of documents are written like 3,14')
     .option('--header', 'the first line of a table names its columns')
@@ -245,6 +248,12 @@ function addLoad(program: Command, run: Run): void {
       new Option('--quotes <what>', 'whether quotes around TSV fields are part of the value').choices([
         'keep',
         'remove',
+      ]),
+    )
+    .addOption(
+      new Option('--backslashes <what>', 'whether TSV without a heading has escapes, as scan writes them').choices([
+        'keep',
+        'escapes',
       ]),
     )
     .option('--json-values', 'store JSON values other than strings as JSON text')
@@ -264,6 +273,7 @@ function addExport(program: Command, run: Run): void {
     .argument('<file>', 'CSV, TSV, JSON or NDJSON by its name; - writes to standard output')
     .addOption(new Option('--format <format>', 'default: detected from the file name, else csv').choices(loadFormats))
     .option('--key <name>', 'with --in: write documents, with their keys in this column or field')
+    .option('--allow-empty', 'export an empty collection, or replace a file although there is no record')
     .action(runs(run, async () => (await import('./command/export.ts')).exportPairs, 'file'));
 }
 

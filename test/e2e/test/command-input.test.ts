@@ -65,7 +65,7 @@ test('a value that begins with - is told how to stand', async () => {
 test('a file in UTF-16 is loaded as the text that it holds, also behind another one', async () => {
   const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le');
   await writeFile(join(directory, 'fruit.tsv'), Buffer.concat([utf16('apple\tred\r\n'), utf16('plum\tblau, süß\r\n')]));
-  expect(await shell('$F load "$D/fruit.tsv" && $F get apple && $F get plum')).toMatchObject({
+  expect(await shell('$F load "$D/fruit.tsv" --no-header && $F get apple && $F get plum')).toMatchObject({
     code: 0,
     output: 'redblau, süß',
   });

@@ -33,7 +33,7 @@ export async function collectionAccess(
     },
     putMany: async (pairs, signal) => {
       for await (const page of pairPages(pairs)) {
-        const writes = page.map(({ key, value }) => ({ type: 'put' as const, key, value }));
+        const writes = page.map(({ expiresAt, key, value }) => ({ type: 'put' as const, key, value, expiresAt }));
         await collection.batch(writes, { signal, timeoutMs });
       }
     },

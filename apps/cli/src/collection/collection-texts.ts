@@ -103,6 +103,16 @@ export class CollectionTexts implements EntryTexts {
     return { key, value: isExact ? given.value : await this.value(key, given.value) };
   }
 
+  /** Programs read JSON unless they say otherwise, so plain text needs an option where no entry shows that they read text. */
+  async refusePlainText(given: Uint8Array): Promise<void> {
+    if (!this.#isText || this.#args.values !== undefined || this.#args.force === true) return;
+    const { values } = await this.#usualKinds();
+    if ((values !== undefined && values !== 'scalar') || decodedContent(given) !== undefined) return;
+    const ways =
+      "--values text stores it for a collection with values: 'text', and --key NAME --documents stores whole records as JSON";
+    throw new CommandError(`the value is no JSON, so a program's get would refuse it; ${ways}`, exitCode.badData);
+  }
+
   async expected(given: Uint8Array): Promise<Uint8Array> {
     return this.#contentOf(await this.#usualKinds(), given);
   }

@@ -18,8 +18,10 @@ export async function* fittedRecords(
   for await (const record of records) {
     let { content } = record;
     try {
-      if (content.type === 'record')
-        content = withinLimits({ type: 'record', ...(await texts.record(content)) }, keys.limits);
+      if (content.type === 'record') {
+        if (content.isForeign === true) await texts.refusePlainText(content.value);
+        content = withinLimits({ ...content, ...(await texts.record(content)) }, keys.limits);
+      }
     } catch (error) {
       if (!(error instanceof CommandError || hasCode(error, 'invalidArgument'))) throw error;
       content = malformed((error as Error).message);

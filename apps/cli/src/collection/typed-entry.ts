@@ -2,6 +2,7 @@
 //
 //   key          a string, an array for a tuple, or {"$bytes": …}
 //   document     the value, if it is JSON or structured; else `value` has its text, or `bytes` its base64
+//   spelling     the text of a JSON document that has white space; it is stored as long as `document` is unchanged
 //   structured   whether marks such as {"$date": …} count, so that a JSON document needs no escaping
 //
 // Without `--typed`, a line whose `key` and `value` are base64 has `tuple` and `document` beside them, for reading only.
@@ -11,6 +12,7 @@ import { decodeTuple, encodeTuple, structuredText, tupleTextOf } from '@flotilla
 import { decodedContent, encodeStructured, isStructured } from '@flotilla/transaction/internal';
 import { typedJsonOf, valueOfTypedJson } from '@flotilla/transaction/internal/text';
 import { jsonPair } from '../command/json-pair.ts';
+import { expiryField } from '../load/expiry-field.ts';
 import { compactJson, membersOf } from '../load/json-members.ts';
 import { fromTexts, malformed, type RecordLine } from '../load/record-line.ts';
 import { bytesFromText, type TextEncoding, textFromBytes } from '../text-encoding.ts';
@@ -18,8 +20,8 @@ import { bytesFromText, type TextEncoding, textFromBytes } from '../text-encodin
 type Fields = Readonly<Record<string, unknown>>;
 
 const mayHaveMark = /\{\s*"\$/;
-const typedFields = ['key', 'document', 'structured', 'value', 'bytes'];
-const pairFields = ['key', 'value', 'encoding', 'structured', 'tuple', 'document'];
+const typedFields = ['key', 'document', 'structured', 'spelling', 'value', 'bytes', expiryField];
+const pairFields = ['key', 'value', 'encoding', 'structured', 'tuple', 'document', expiryField];
 
 /** The line of `--typed`. Without a value, only the key is written. */
 export function typedLine(key: Uint8Array, value: Uint8Array | undefined): string {
@@ -28,7 +30,9 @@ export function typedLine(key: Uint8Array, value: Uint8Array | undefined): strin
   const document = documentOf(value);
   if (document !== undefined) {
     const isSaid = isStructured(value) || mayHaveMark.test(document);
-    return `{"key":${keyJson},"document":${document}${isSaid ? `,"structured":${isStructured(value)}` : ''}}`;
+    const text = isStructured(value) ? document : utf8TextOf(value);
+    const spelling = text === document ? '' : `,"spelling":${JSON.stringify(text)}`;
+    return `{"key":${keyJson},"document":${document}${spelling}${isSaid ? `,"structured":${isStructured(value)}` : ''}}`;
   }
   const text = utf8TextOf(value);
   const rest = text === undefined ? `"bytes":"${textFromBytes(value, 'base64')}"` : `"value":${JSON.stringify(text)}`;
@@ -87,7 +91,7 @@ function keyOf(json: unknown): Uint8Array {
 }
 
 function contentOf(fields: Fields, source: string): Uint8Array {
-  const { bytes, document, structured, value } = fields;
+  const { bytes, document, spelling, structured, value } = fields;
   if ([bytes, document, value].filter((one) => one !== undefined).length !== 1) {
     throw new Error('expected one of "document", "value" and "bytes"');
   }
@@ -107,7 +111,7 @@ function contentOf(fields: Fields, source: string): Uint8Array {
   if (structured === undefined && mayHaveMark.test(text) && !isDeepStrictEqual(valueOfTypedJson(document), document)) {
     throw new Error('the document has a mark such as "$date"; "structured": true or false says whether that counts');
   }
-  return Buffer.from(text);
+  return Buffer.from(typeof spelling === 'string' && compactJson(spelling) === text ? spelling : text);
 }
 
 function tupleJsonOf(key: Uint8Array): unknown {

@@ -1,5 +1,4 @@
 import { extname } from 'node:path';
-import type { Pair } from '@flotilla/client';
 import { type FileWrite, isStandardOutput, writeWholeFile } from '@flotilla/runtime';
 import type { KeyReads } from '../cluster-connection.ts';
 import type { TypedOption } from '../collection/entry-options.ts';
@@ -9,11 +8,14 @@ import { warnOfUnfinished } from '../collection/unfinished-restores.ts';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { DocumentTable } from '../load/document-table.ts';
+import { withExpiryField } from '../load/expiry-field.ts';
 import { objectText } from '../load/json-members.ts';
 import { counted } from '../load/progress.ts';
 import { storedDocument } from '../load/stored-document.ts';
 import { tableHeading, tableRow } from '../load/table-writer.ts';
+import type { StoredEntry } from '../stored-entry.ts';
 import { withKeysToRead } from '../with-keys.ts';
+import { refuseEmptyExport } from './empty-export.ts';
 import { type JsonLine, jsonLines } from './json-lines.ts';
 
 /** The formats that `export` writes. */
@@ -27,6 +29,8 @@ export interface ExportArguments extends Selection, TypedOption {
   readonly format?: ExportFormat | undefined;
   /** Writes documents instead of pairs, with their keys in this field. */
   readonly key?: string | undefined;
+  /** Takes an export without records for no mistake. */
+  readonly allowEmpty?: boolean | undefined;
 }
 
 /**
@@ -74,48 +78,70 @@ async function exportTo(
       await warnOfUnfinished(context, await data.transactions(), [args.in]);
     const pagesOf = (reads: KeyReads) => () => selectedPages(context, args, reads);
     const { key, in: name, at } = args;
-    if (format === 'json' || format === 'ndjson' || key === undefined || name === undefined) {
-      return writePages(write, pagesOf(keys), layoutOf(format, key, jsonLine));
-    }
-    // A table is read twice, first for its columns, and both scans have to see the same documents.
+    const writeAll = (reads: KeyReads, layout: Layout): Promise<number> =>
+      writePages(write, pagesOf(reads), layout, async () => {
+        if (args.allowEmpty !== true) await refuseEmptyExport(args, reads, context.interrupt);
+      });
+    if (format === 'json' || format === 'ndjson') return writeAll(keys, jsonLayout(format, key, jsonLine));
+    const separator = separators[format];
+    if (name === undefined) return writeAll(keys, pairTableLayout(separator, false));
+    // A collection is read twice, first for the table's columns, and both scans have to see the same entries.
     return withPastKeys(context, data, { name, at }, async (snapshot) => {
       const pages = pagesOf(snapshot);
-      return writePages(write, pages, await documentTableLayout(pages, separators[format], key));
+      if (key !== undefined) return writeAll(snapshot, await documentTableLayout(pages, separator, key));
+      return writeAll(snapshot, pairTableLayout(separator, await hasExpiries(pages)));
     });
   });
 }
 
-type Pages = () => Promise<AsyncIterable<readonly Pair[]>>;
+type Pages = () => Promise<AsyncIterable<readonly StoredEntry[]>>;
 
 /** The text of a file. */
 interface Layout {
   readonly beginning: string;
-  readonly lineOf: (pair: Pair, isFirst: boolean) => string;
+  readonly lineOf: (entry: StoredEntry, isFirst: boolean) => string;
   readonly end?: string;
 }
 
 const separators = { csv: ',', tsv: '\t' } as const;
 
-async function writePages(write: FileWrite, pages: Pages, { beginning, lineOf, end }: Layout): Promise<number> {
+/** Writes nothing before it has a record, or `checkEmpty` has resolved. */
+async function writePages(
+  write: FileWrite,
+  pages: Pages,
+  { beginning, lineOf, end }: Layout,
+  checkEmpty: () => Promise<void>,
+): Promise<number> {
   let count = 0;
-  const all = await pages();
-  await write(beginning);
-  for await (const page of all) {
+  for await (const page of await pages()) {
+    if (count === 0 && page.length > 0) await write(beginning);
     await write(Buffer.concat(page.map((pair, position) => Buffer.from(lineOf(pair, count + position === 0)))));
     count += page.length;
   }
+  if (count === 0) await checkEmpty().then(() => write(beginning));
   if (end !== undefined) await write(end);
   return count;
 }
 
-function layoutOf(format: ExportFormat, keyName: string | undefined, jsonLine: JsonLine): Layout {
-  const json = (pair: Pair): string =>
-    keyName === undefined ? jsonLine(pair.key, pair.value) : objectText(storedDocument(pair, keyName));
-  if (format === 'ndjson') return { beginning: '', lineOf: (pair) => `${json(pair)}\n` };
-  if (format === 'json')
-    return { beginning: '[', lineOf: (pair, isFirst) => `${isFirst ? '' : ','}\n  ${json(pair)}`, end: '\n]\n' };
-  const separator = separators[format];
-  return { beginning: tableHeading(separator), lineOf: ({ key, value }) => tableRow(key, value, separator) };
+function jsonLayout(format: 'json' | 'ndjson', keyName: string | undefined, jsonLine: JsonLine): Layout {
+  const json = (entry: StoredEntry): string =>
+    keyName === undefined
+      ? withExpiryField(jsonLine(entry.key, entry.value), entry.expiresAt)
+      : objectText(storedDocument(entry, keyName));
+  if (format === 'ndjson') return { beginning: '', lineOf: (entry) => `${json(entry)}\n` };
+  return { beginning: '[', lineOf: (entry, isFirst) => `${isFirst ? '' : ','}\n  ${json(entry)}`, end: '\n]\n' };
+}
+
+function pairTableLayout(separator: ',' | '\t', withExpiries: boolean): Layout {
+  return {
+    beginning: tableHeading(separator, withExpiries),
+    lineOf: (entry) => tableRow(entry, separator, withExpiries),
+  };
+}
+
+async function hasExpiries(pages: Pages): Promise<boolean> {
+  for await (const page of await pages()) if (page.some(({ expiresAt }) => expiresAt !== undefined)) return true;
+  return false;
 }
 
 async function documentTableLayout(pages: Pages, separator: ',' | '\t', keyName: string): Promise<Layout> {

@@ -2,17 +2,20 @@ import type { KeyAccess } from '../cluster-connection.ts';
 import type { KindOptions } from '../collection/entry-options.ts';
 import { refuseWithoutCollection } from '../collection/entry-texts.ts';
 import { fittedRecords } from '../collection/fitted-records.ts';
+import { checkGuessedTypes } from '../collection/stored-types.ts';
 import { recordOfLine } from '../collection/typed-entry.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { classifyPutFailure, describeFailure } from '../failure.ts';
 import { CheckpointKeeper } from '../load/checkpoint-keeper.ts';
 import { type InputReading, inputReading, type ReadingOptions } from '../load/input-reading.ts';
+import type { InputRecord } from '../load/input-record.ts';
 import { type LoadEnd, Loader } from '../load/loader.ts';
 import { PrefixFingerprint } from '../load/prefix-fingerprint.ts';
-import { grouped, shortDuration } from '../load/progress.ts';
+import { counted, grouped, shortDuration } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
 import { defaultPutBatcherConfig, PutBatcher } from '../load/put-batcher.ts';
+import { malformed } from '../load/record-line.ts';
 import { defaultRecordWriterConfig, RecordWriter } from '../load/record-writer.ts';
 import { findResumePoint, freshStart } from '../load/resume-point.ts';
 import type { TextInput } from '../load/text-input.ts';
@@ -51,11 +54,12 @@ async function run(
   context: CommandContext,
   keys: KeyAccess,
   input: TextInput,
-  { source, decided }: InputReading,
+  { source, decided, guessedTypes }: InputReading,
   args: LoadArguments,
 ): Promise<ExitCode> {
   const { terminal, runtime, interrupt } = context;
   const note = (text: string): void => display.note(text);
+  if (guessedTypes !== undefined && args.force !== true) await checkGuessedTypes(keys, guessedTypes, interrupt);
   const fingerprint = input.isResumable ? new PrefixFingerprint(input) : undefined;
   const target = { clusterId: keys.clusterId, collection: args.in, reading: readingOf(args, decided) };
   const start =
@@ -69,7 +73,7 @@ async function run(
     );
   const batcher = new PutBatcher((pairs) => keys.putMany(pairs), runtime.timers, defaultPutBatcherConfig);
   const writer = new RecordWriter({
-    put: (key, value) => batcher.put(key, value),
+    put: (key, value, expiresAt) => batcher.put(key, value, expiresAt),
     classify: classifyPutFailure,
     clock: runtime.clock,
     timers: runtime.timers,
@@ -78,10 +82,16 @@ async function run(
   });
   const skips = new SkipReport(note);
   const records = source(start, keys.limits);
+  let expired = 0;
   const loader = new Loader({
-    records: (args.in === undefined ? records : fittedRecords(context, args, keys, records))[Symbol.asyncIterator](),
+    records: (args.in === undefined ? rawRecords(records) : fittedRecords(context, args, keys, records))[
+      Symbol.asyncIterator
+    ](),
     start,
-    write: (key, value) => writer.write(key, value),
+    write: (key, value, expiresAt) => {
+      if (expiresAt !== undefined && expiresAt.getTime() <= runtime.clock.wallMs()) expired += 1;
+      return writer.write(key, value, expiresAt);
+    },
     concurrency: args.concurrency,
     maxBytesUnderWay,
     maxLinesAhead,
@@ -107,6 +117,7 @@ async function run(
   }
   skips.close();
   if (loader.repeatedKeys.notice !== undefined) note(loader.repeatedKeys.notice);
+  if (expired > 0) note(`${counted(expired, 'record')} had expired already, so nothing is found under those keys`);
   if (end.type === 'complete') await keeper?.remove();
   else await keeper?.keepLast(loader.prefix);
   return report(context, end, {
@@ -118,9 +129,17 @@ async function run(
   });
 }
 
+/** A raw key would outlast the expiry of its record. */
+async function* rawRecords(records: AsyncIterable<InputRecord>): AsyncGenerator<InputRecord> {
+  for await (const record of records) {
+    const expires = record.content.type === 'record' && record.content.expiresAt !== undefined;
+    yield expires ? { ...record, content: malformed('raw keys cannot expire; --in names a collection') } : record;
+  }
+}
+
 function readingOf(args: LoadArguments, decided: string | undefined): string {
-  const { charset, format, header, jsonValues, key, keys, quotes, separator, value, values } = args;
-  const valued = Object.entries({ format, key, value, separator, quotes, charset, keys, values });
+  const { backslashes, charset, format, header, jsonValues, key, keys, quotes, separator, value, values } = args;
+  const valued = Object.entries({ format, key, value, separator, quotes, backslashes, charset, keys, values });
   const encoding = encodingOf(args);
   const options = [
     ...valued.flatMap(([name, given]) => (given === undefined ? [] : [`--${name} ${JSON.stringify(given)}`])),

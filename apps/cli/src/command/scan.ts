@@ -1,11 +1,12 @@
-import type { Pair } from '@flotilla/client';
 import { asBuffer } from '@flotilla/protocol';
 import type { TypedOption } from '../collection/entry-options.ts';
 import { checkSelection, type ScanOrder, type Selection, selectedPages } from '../collection/query/selection.ts';
 import { type StructuredDisplay, structuredDisplay, withStructured } from '../collection/structured-display.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { withExpiryField } from '../load/expiry-field.ts';
 import { counted } from '../load/progress.ts';
+import type { StoredEntry } from '../stored-entry.ts';
 import { type TerminalKey, terminalKeys } from '../terminal-key.ts';
 import { type EncodingOptions, encodingOf } from '../text-argument.ts';
 import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
@@ -34,7 +35,7 @@ export const scan: Command<ScanArguments> = async (context, args) => {
 export async function printPages(
   context: CommandContext,
   args: Pick<ScanArguments, 'in' | 'keysOnly' | 'typed'> & EncodingOptions,
-  pages: AsyncIterable<readonly Pair[]>,
+  pages: AsyncIterable<readonly StoredEntry[]>,
 ): Promise<number> {
   const encoding = encodingOf(args);
   const display = await structuredDisplay(args);
@@ -69,7 +70,7 @@ interface Forms {
 }
 
 function render(
-  page: readonly Pair[],
+  page: readonly StoredEntry[],
   { terminal }: CommandContext,
   { keysOnly }: ScanArguments,
   encoding: TextEncoding,
@@ -78,10 +79,11 @@ function render(
   const pieces: Uint8Array[] = [];
   const field = (bytes: Uint8Array): Uint8Array =>
     encoding === 'utf8' ? escapeTsvField(bytes) : Buffer.from(textFromBytes(bytes, encoding));
-  for (const { key, value } of page) {
+  for (const { expiresAt, key, value } of page) {
     const structured = show(value);
     if (jsonLine !== undefined) {
-      pieces.push(Buffer.from(withStructured(jsonLine(key, keysOnly === true ? undefined : value), structured)));
+      const line = keysOnly === true ? jsonLine(key, undefined) : withExpiryField(jsonLine(key, value), expiresAt);
+      pieces.push(Buffer.from(withStructured(line, structured)));
     } else {
       const keyField = field(key);
       const isForPeople = terminal.isOutputTty;

@@ -50,6 +50,9 @@ export function isPlainNumber(text: string, style: NumberStyle): boolean {
   return String(Number(json)) === (json.includes('.') ? json.replace(/\.?0*$/, '') : json);
 }
 
+/** A column with more different fractions than these holds no versions. */
+const maxFractions = 10_000;
+
 /** Finds the one type that all cells of a column have, so that `12345` stays text below `01234`. */
 export class ColumnSurvey {
   readonly #style: NumberStyle;
@@ -60,6 +63,9 @@ export class ColumnSurvey {
   /** A cell such as `1.234`, whose sign may group thousands, and whether another cell shows that it does not. */
   #firstGrouped: string | undefined;
   #hasFraction = false;
+  /** The first spelling of each fraction. */
+  readonly #fractions = new Map<number, string>();
+  #twins: readonly [string, string] | undefined;
 
   constructor(style: NumberStyle) {
     this.#style = style;
@@ -76,6 +82,16 @@ export class ColumnSurvey {
     // Semicolons separate cells where the comma is for decimals.
     else if (this.#style.separator === ';' && /^-?[1-9]\d{0,2}\.\d{3}$/.test(text)) this.#firstGrouped ??= text;
     else this.#hasFraction ||= text.includes('.');
+    if (this.#firstNonNumber === undefined && /[.,]/.test(text)) this.#addFraction(text);
+  }
+
+  get isEmpty(): boolean {
+    return this.#isEmpty;
+  }
+
+  /** Two cells of a column of numbers that differ only as text, such as the versions `1.10` and `1.1`. */
+  get twins(): readonly [string, string] | undefined {
+    return this.type === 'number' ? this.#twins : undefined;
   }
 
   get type(): 'text' | 'number' | 'boolean' {
@@ -87,6 +103,13 @@ export class ColumnSurvey {
   /** The cell for which the column stays text, if the user may have expected numbers. */
   get doubtfulCell(): string | undefined {
     return this.#hasNumeral ? this.#obstacle : undefined;
+  }
+
+  #addFraction(text: string): void {
+    const number = Number(text.replace(',', '.'));
+    const first = this.#fractions.get(number);
+    if (first !== undefined && first !== text) this.#twins ??= [first, text];
+    else if (this.#fractions.size < maxFractions) this.#fractions.set(number, text);
   }
 
   get #obstacle(): string | undefined {

@@ -26,6 +26,8 @@ interface Column {
   readonly name: string;
   /** The type that the heading or the user has given. */
   type: ColumnType | undefined;
+  /** Whether the type is only the default for keys. */
+  isAssumed?: boolean;
   readonly survey: ColumnSurvey;
 }
 
@@ -47,6 +49,7 @@ export class DocumentColumns {
       survey: new ColumnSurvey(this.#style),
     }));
     this.#key = this.#columns[table.key]!;
+    this.#key.isAssumed = this.#key.type === undefined;
     this.#key.type ??= 'text';
     const names = this.#columns.map(({ name }) => name).filter((name) => name !== '');
     if (names.some((name) => name.includes('\ufffd')))
@@ -62,6 +65,7 @@ export class DocumentColumns {
         });
       }
       column.type = type;
+      column.isAssumed = false;
     }
   }
 
@@ -77,6 +81,23 @@ export class DocumentColumns {
   /** The columns with their types, as `--types` takes them. */
   get types(): string {
     return this.#columns.flatMap((column) => (column.name === '' ? [] : `${column.name}:${typeOf(column)}`)).join(',');
+  }
+
+  /** By field, the types that neither the heading nor the user has given. */
+  get guessedTypes(): ReadonlyMap<string, ColumnType> {
+    const guessed = this.#columns.filter(({ isAssumed, survey }) => isAssumed === true || !survey.isEmpty);
+    return new Map(guessed.map((column) => [column.name, typeOf(column)]));
+  }
+
+  /** @throws {CommandError} if two cells would become one number. */
+  refuseTwins(file: string): void {
+    for (const { name, survey } of this.#columns) {
+      if (survey.twins === undefined) continue;
+      const text = `the column ${shown(name)} of ${file} has ${survey.twins.join(' and ')}, which are equal as numbers`;
+      throw new CommandError(text, exitCode.badData, {
+        hint: `--types ${name}:text or --types ${name}:number decides`,
+      });
+    }
   }
 
   /** Says why columns that look like numbers are none. */

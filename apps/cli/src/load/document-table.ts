@@ -43,7 +43,11 @@ export class DocumentTable {
   get heading(): string {
     const cells = [...this.#columns].map(([name, { type = 'text', survey }]) => {
       const detected = name === this.#keyName ? 'text' : survey.type;
-      const isClear = type === detected && typedName(name).type === undefined && plainName(name) !== 'value';
+      const isClear =
+        type === detected &&
+        survey.twins === undefined &&
+        typedName(name).type === undefined &&
+        plainName(name) !== 'value';
       return isClear ? name : `${name}:${type}`;
     });
     return `\ufeff${this.#line(cells)}`;

@@ -1,20 +1,15 @@
 import { collectionLimits } from '../collection-limits.ts';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import type { ColumnType } from './column-type.ts';
 import { type ColumnOptions, DocumentColumns } from './document-columns.ts';
 import { InputPreview } from './input-preview.ts';
-import { membersOf } from './json-members.ts';
-import {
-  detectFormat,
-  type RecordSource,
-  recordSource,
-  type SourceOptions,
-  tabbed,
-  tableSource,
-} from './record-source.ts';
+import { membersOf, stringOf } from './json-members.ts';
+import { detectFormat, type RecordSource, recordSource, type SourceOptions, tableSource } from './record-source.ts';
 import { freshStart } from './resume-point.ts';
-import { hasPairColumns, tableShape } from './table-shape.ts';
+import { hasOnlyPairColumns, tableShape } from './table-shape.ts';
 import type { TextInput } from './text-input.ts';
+import { tabbed } from './tsv-form.ts';
 
 /** The options that decide what the records of an input are. */
 export interface ReadingOptions extends SourceOptions, ColumnOptions {
@@ -29,13 +24,15 @@ export interface InputReading {
   readonly source: RecordSource;
   /** For documents: what the content has decided, as options. A load is resumed only under the same ones. */
   readonly decided?: string;
+  /** For the documents of a table: the types that only the cells suggest, by field. */
+  readonly guessedTypes?: ReadonlyMap<string, ColumnType>;
 }
 
 type Note = (text: string) => void;
 
 /**
- * Chooses between pairs and documents. `--in` and `--key` without `--value` mean documents, unless the input can be loaded as pairs: a
- * command that names only the key's column stores the column `value`.
+ * Chooses between pairs and documents. `--in` and `--key` without `--value` mean documents, unless the input has nothing
+ * but keys and values.
  *
  * @throws {CommandError} when the options contradict each other or the input.
  */
@@ -59,21 +56,26 @@ export async function inputReading(
   const sample = text.sample.toString();
   if (format === 'csv' || format === 'tsv') {
     const layout = format === 'csv' ? options : tabbed(options);
-    if (isAsked || !hasPairColumns(sample, layout)) return tableDocuments(preview, layout, note);
-  } else if (hasColumnOptions) {
-    throw new CommandError('--types and --decimal-comma are for tables; JSON has its own types', exitCode.usage);
-  } else if (isAsked || !(await hasJsonPairs(preview, options))) {
-    // A file of one line is detected as an object of pairs.
-    const isLine = membersOf(sample.trimStart().split(/[\r\n]/, 1)[0] ?? '') !== undefined;
-    const source = recordSource(
-      preview.input,
-      { ...options, format: isLine ? 'ndjson' : format, documents: true },
-      note,
-    );
-    return { source, decided: '--documents' };
+    if (!isAsked && hasOnlyPairColumns(sample, layout)) {
+      note(`${text.name} is read as keys and values; --documents stores whole records`);
+      return { source: recordSource(text, options, note) };
+    }
+    return tableDocuments(preview, layout, note);
   }
-  note(`${text.name} is read as keys and values, without any other column or field; --documents stores whole records`);
-  return { source: recordSource(preview.input, options, note) };
+  if (hasColumnOptions)
+    throw new CommandError('--types and --decimal-comma are for tables; JSON has its own types', exitCode.usage);
+  if (!isAsked && options.jsonValues === true) return { source: recordSource(text, options, note) };
+  // A file of one line is detected as an object of pairs.
+  const isLine = membersOf(sample.trimStart().split(/[\r\n]/, 1)[0] ?? '') !== undefined;
+  const sourceOf = (input: TextInput): RecordSource =>
+    recordSource(input, { ...options, format: isLine ? 'ndjson' : format, documents: true }, note);
+  if (!isAsked && (await mayBeJsonPairs(preview, sourceOf, options))) {
+    const both = `the records of ${text.name} have only the fields ${JSON.stringify(options.key)} and "value"`;
+    throw new CommandError(both, exitCode.badData, {
+      hint: '--documents stores whole records, as export has written them, and --value value only the values',
+    });
+  }
+  return { source: sourceOf(preview.input), decided: '--documents' };
 }
 
 function allowsDocuments({ in: collection, key, value, header, encoding }: ReadingOptions): boolean {
@@ -82,13 +84,24 @@ function allowsDocuments({ in: collection, key, value, header, encoding }: Readi
   );
 }
 
-/** Whether a load of pairs would store anything. */
-async function hasJsonPairs(preview: InputPreview, options: ReadingOptions): Promise<boolean> {
-  const first = await preview.scan(
-    (input) => recordSource(input, options, () => {})(freshStart, collectionLimits),
-    ({ content }) => content.type === 'record' || (content.type === 'malformed' && options.skipBad !== true),
+/** Whether each document is a key with a text `value`. `export --key` writes such documents, and other programs such pairs. */
+async function mayBeJsonPairs(
+  preview: InputPreview,
+  sourceOf: (input: TextInput) => RecordSource,
+  { key, skipBad }: ReadingOptions,
+): Promise<boolean> {
+  let hasPairs = false;
+  const decisive = await preview.scan(
+    (input) => sourceOf(input)(freshStart, collectionLimits),
+    ({ content }) => {
+      if (content.type !== 'record') return content.type === 'malformed' && skipBad !== true;
+      const members = membersOf(Buffer.from(content.value).toString());
+      const isPair = members?.size === 2 && key !== 'value' && stringOf(members.get('value') ?? '') !== undefined;
+      hasPairs ||= isPair;
+      return !isPair || content.expiresAt !== undefined;
+    },
   );
-  return first?.content.type === 'record';
+  return hasPairs && decisive?.content.type !== 'record';
 }
 
 async function tableDocuments(preview: InputPreview, options: ReadingOptions, note: Note): Promise<InputReading> {
@@ -101,9 +114,14 @@ async function tableDocuments(preview: InputPreview, options: ReadingOptions, no
       return { type: 'blank' } as const;
     };
     await preview.scan((input) => tableSource(input, table, survey)(freshStart, collectionLimits));
+    columns.refuseTwins(name);
     note(`the columns are read as ${columns.types} (--types chooses others)`);
     for (const doubt of columns.doubts) note(doubt);
   }
   const decided = `--types ${JSON.stringify(columns.types)}${options.decimalComma === true ? ' --decimal-comma' : ''}`;
-  return { source: tableSource(preview.input, table, (row) => columns.recordOf(row)), decided };
+  return {
+    source: tableSource(preview.input, table, (row) => columns.recordOf(row)),
+    decided,
+    guessedTypes: columns.guessedTypes,
+  };
 }

@@ -1,6 +1,8 @@
 import { isBuiltInError } from '@flotilla/runtime/internal';
+import { expiryField } from './expiry-field.ts';
 import type { InputRecord } from './input-record.ts';
 import {
+  foreign,
   fromTexts,
   jsonValueText,
   malformed,
@@ -24,7 +26,17 @@ const spaces = new Set([0x20, 0x09, 0x0a, 0x0d]);
 const markBytes = new Set([0xef, 0xbb, 0xbf]);
 
 /** The fields that the records of `scan --json` and `--typed` have. */
-const recordFields = new Set(['key', 'value', 'encoding', 'structured', 'tuple', 'document', 'bytes']);
+const recordFields = new Set([
+  'key',
+  'value',
+  'encoding',
+  'structured',
+  'tuple',
+  'document',
+  'spelling',
+  'bytes',
+  expiryField,
+]);
 /** How much of an object with other fields is read to see whether a second object follows. */
 const lookAheadBytes = 1024 * 1024;
 
@@ -248,5 +260,5 @@ function memberContent(piece: Buffer, colonAt: number | undefined, shape: Record
   }
   if (typeof name !== 'string' || colonAt === undefined) return malformed('not valid JSON');
   const text = jsonValueText(value, name.slice(0, 40), shape, source);
-  return typeof text === 'string' ? fromTexts(name, text, shape.encoding) : text;
+  return typeof text === 'string' ? foreign(fromTexts(name, text, shape.encoding)) : text;
 }

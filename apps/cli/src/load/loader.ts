@@ -1,3 +1,4 @@
+import type { StoredEntry } from '../stored-entry.ts';
 import { AcknowledgedPrefix, type LineTicket, type PrefixState } from './acknowledged-prefix.ts';
 import type { InputRecord } from './input-record.ts';
 import { RepeatedKeys } from './repeated-keys.ts';
@@ -22,7 +23,7 @@ export interface LoadPlan {
   /** Where the records begin, and what was dealt with before. */
   readonly start: PrefixState;
   /** Writes one record; never rejects. */
-  readonly write: (key: Uint8Array, value: Uint8Array) => Promise<WriteOutcome>;
+  readonly write: (key: Uint8Array, value: Uint8Array, expiresAt?: Date) => Promise<WriteOutcome>;
   /** The most records being written at once. */
   readonly concurrency: number;
   /** The most bytes of keys and values being written at once; a larger record is written alone. */
@@ -115,14 +116,14 @@ export class Loader {
       const bytes = parsed.key.length + parsed.value.length;
       await this.#slots.take(bytes);
       if (this.#plan.interrupt.aborted) this.#stop({ type: 'interrupted' });
-      if (this.#end === undefined) this.#write(ticket, name, parsed.key, parsed.value);
+      if (this.#end === undefined) this.#write(ticket, name, parsed);
       else this.#slots.free(bytes);
     }
     if (this.#prefix.ahead >= this.#plan.maxLinesAhead) await this.#slots.idle();
   }
 
-  #write(ticket: LineTicket, name: string, key: Uint8Array, value: Uint8Array): void {
-    const writing = this.#plan.write(key, value).then((outcome) => {
+  #write(ticket: LineTicket, name: string, { expiresAt, key, value }: StoredEntry): void {
+    const writing = this.#plan.write(key, value, expiresAt).then((outcome) => {
       this.#keysInFlight.delete(name);
       if (outcome.type === 'written') {
         this.#records += 1;

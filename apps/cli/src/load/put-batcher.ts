@@ -1,5 +1,6 @@
-import { BatchIncompleteError, type Pair } from '@flotilla/client';
+import { BatchIncompleteError } from '@flotilla/client';
 import { hasCode, type Timers } from '@flotilla/runtime';
+import type { StoredEntry } from '../stored-entry.ts';
 
 /** How puts are gathered. */
 export interface PutBatcherConfig {
@@ -12,7 +13,7 @@ export interface PutBatcherConfig {
 /** The limits that `load` uses: batches as large as a store accepts, and enough of them to keep its disk busy. */
 export const defaultPutBatcherConfig: PutBatcherConfig = { maxRecords: 1_024, maxBatches: 4 };
 
-interface WaitingPut extends Pair {
+interface WaitingPut extends StoredEntry {
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
@@ -22,23 +23,23 @@ interface WaitingPut extends Pair {
  * batches is in flight. Callers must bound their pending puts, and must not have two puts of one key pending.
  */
 export class PutBatcher {
-  readonly #putMany: (pairs: readonly Pair[]) => Promise<unknown>;
+  readonly #putMany: (pairs: readonly StoredEntry[]) => Promise<unknown>;
   readonly #timers: Timers;
   readonly #config: PutBatcherConfig;
   #waiting: WaitingPut[] = [];
   #underWay = 0;
   #isDeferred = false;
 
-  constructor(putMany: (pairs: readonly Pair[]) => Promise<unknown>, timers: Timers, config: PutBatcherConfig) {
+  constructor(putMany: (pairs: readonly StoredEntry[]) => Promise<unknown>, timers: Timers, config: PutBatcherConfig) {
     this.#putMany = putMany;
     this.#timers = timers;
     this.#config = config;
   }
 
   /** Puts one record; resolves and rejects as if it had been put alone. */
-  put(key: Uint8Array, value: Uint8Array): Promise<void> {
+  put(key: Uint8Array, value: Uint8Array, expiresAt?: Date): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ key, value, resolve, reject });
+      this.#waiting.push({ key, value, expiresAt, resolve, reject });
       this.#sendSoon();
     });
   }

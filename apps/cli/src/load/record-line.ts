@@ -1,6 +1,8 @@
 import { utf8TextOf } from '@flotilla/runtime';
+import type { StoredEntry } from '../stored-entry.ts';
 import { bytesFromText, describeEncoding, type TextEncoding } from '../text-encoding.ts';
 import { unescapeTsvField } from '../tsv-field.ts';
+import { documentExpiryField, expiryField, expiryOf } from './expiry-field.ts';
 import { keyOf, type Members, membersOf, objectText } from './json-members.ts';
 
 /** The formats that `load` reads line by line. */
@@ -10,7 +12,7 @@ export type LineFormat = 'ndjson' | 'tsv';
 export interface RecordShape {
   /** How keys and values are written. */
   readonly encoding: TextEncoding;
-  /** Names of the fields that hold key and value; all others are passed over. Without names there may be no others. */
+  /** Names of the fields that hold key and value. Other fields are passed over only if `value` is given. */
   readonly key?: string | undefined;
   readonly value?: string | undefined;
   /** Stores whole records as JSON, each under its field `key`. */
@@ -19,6 +21,8 @@ export interface RecordShape {
   readonly jsonValues?: boolean | undefined;
   /** Whether quotes around a field of TSV belong to it; unless given, an ambiguous field is refused. */
   readonly quotes?: 'keep' | 'remove' | undefined;
+  /** Whether a backslash in a line of TSV begins an escape; unless given, a line with one is refused. */
+  readonly backslashes?: 'keep' | 'escapes' | undefined;
   /** Reads the objects that have tuples or documents, and gives `undefined` for others. `put` shares this file, and must not load their formats. */
   readonly typedRecord?: (fields: Readonly<Record<string, unknown>>, source: string) => RecordLine | undefined;
 }
@@ -35,7 +39,11 @@ export interface RecordLimits {
 
 /** A parsed line: a record, nothing (a blank line), or why it is no record. */
 export type RecordLine =
-  | { readonly type: 'record'; readonly key: Uint8Array; readonly value: Uint8Array }
+  | (StoredEntry & {
+      readonly type: 'record';
+      /** Whether the record has a form that no command writes, so that its value may not be meant as the stored bytes. */
+      readonly isForeign?: boolean;
+    })
   | { readonly type: 'blank' }
   | { readonly type: 'malformed'; readonly reason: string };
 
@@ -75,7 +83,26 @@ export function malformed(reason: string): RecordLine {
   return { type: 'malformed', reason };
 }
 
-const jsonFields = new Set(['key', 'value', 'encoding', 'structured']);
+/** Marks a record as `isForeign`. */
+export function foreign(line: RecordLine): RecordLine {
+  return line.type === 'record' ? { ...line, isForeign: true } : line;
+}
+
+/** Gives a record the expiry that a field or a cell has, unless that is absent or empty. */
+export function expiring(line: RecordLine, field: unknown, name = expiryField): RecordLine {
+  if (line.type !== 'record' || (field ?? '') === '') return line;
+  const expiresAt = expiryOf(field);
+  if (expiresAt !== undefined) return { ...line, expiresAt };
+  const got = JSON.stringify(field).slice(0, 40);
+  return malformed(`"${name}" must be a time with its zone, such as "2027-01-05T14:03:00Z", got ${got}`);
+}
+
+/** How a file with more than keys and values can be loaded. */
+export function furtherFieldsHint(valueName: string): string {
+  return `--in COLLECTION --key NAME stores whole records, and --value ${valueName} leaves the rest out`;
+}
+
+const jsonFields = ['key', 'value', 'encoding', 'structured', expiryField];
 
 /** Reads one object of JSON as a record. */
 export function parseJsonRecord(json: Uint8Array, shape: RecordShape): RecordLine {
@@ -111,20 +138,23 @@ export function documentRecord(members: Members, keyName: string): RecordLine {
   const key = keyOf(field);
   if (key === undefined)
     return malformed(`the key ${name} must be a string or a whole number, got ${field.slice(0, 40)}`);
-  return fromTexts(key, objectText(members), 'utf8');
+  const expiry = members.get(documentExpiryField);
+  if (expiry === undefined) return fromTexts(key, objectText(members), 'utf8');
+  const own = new Map([...members].filter(([name]) => name !== documentExpiryField));
+  return expiring(fromTexts(key, objectText(own), 'utf8'), JSON.parse(expiry), documentExpiryField);
 }
 
 function fromFields(fields: Readonly<Record<string, unknown>>, shape: RecordShape, source: string): RecordLine {
   const { key: keyName = 'key', value: valueName = 'value' } = shape;
   const isChosen = shape.key !== undefined || shape.value !== undefined;
   const typed = isChosen ? undefined : shape.typedRecord?.(fields, source);
-  if (typed !== undefined) return typed;
-  const names = Object.keys(fields);
-  const unknown = isChosen ? undefined : names.find((name) => !jsonFields.has(name));
+  if (typed !== undefined) return expiring(typed, fields[expiryField]);
+  const known = isChosen ? [keyName, valueName] : jsonFields;
+  const unknown = shape.value === undefined ? Object.keys(fields).find((name) => !known.includes(name)) : undefined;
   if (unknown !== undefined) {
     const isOther = !(keyName in fields && valueName in fields);
-    const choose = isOther ? '; --key and --value choose among the fields' : '';
-    return malformed(`unknown field ${JSON.stringify(unknown.slice(0, 40))}${choose}`);
+    const choose = isOther ? '--key and --value choose among the fields' : furtherFieldsHint(valueName);
+    return malformed(`unknown field ${JSON.stringify(unknown.slice(0, 40))}; ${choose}`);
   }
   const own = isChosen ? shape.encoding : (fields['encoding'] ?? shape.encoding);
   if (own !== 'utf8' && own !== 'hex' && own !== 'base64') {
@@ -133,7 +163,9 @@ function fromFields(fields: Readonly<Record<string, unknown>>, shape: RecordShap
   const key = fields[keyName];
   if (typeof key !== 'string') return malformed(`${JSON.stringify(keyName)} must be a string, got ${shapeOf(key)}`);
   const value = jsonValueText(fields[valueName], valueName, shape, source);
-  return typeof value === 'string' ? fromTexts(key, value, own) : value;
+  if (typeof value !== 'string') return value;
+  const record = fromTexts(key, value, own);
+  return isChosen ? foreign(record) : expiring(record, fields[expiryField]);
 }
 
 /** The text that a value of JSON is stored as; or why it is none. */
@@ -157,9 +189,9 @@ export function fromTexts(keyText: string, valueText: string, encoding: TextEnco
   return { type: 'record', key, value };
 }
 
-const tab = 0x09;
+const [tab, backslash] = [0x09, 0x5c];
 
-function parseTsv(line: Uint8Array, { encoding, quotes }: RecordShape): RecordLine {
+function parseTsv(line: Uint8Array, { backslashes, encoding, quotes }: RecordShape): RecordLine {
   const separator = line.indexOf(tab);
   if (separator === -1) {
     const other = [',', ';'].find((sign) => line.includes(sign.charCodeAt(0)));
@@ -177,13 +209,20 @@ function parseTsv(line: Uint8Array, { encoding, quotes }: RecordShape): RecordLi
   if (encoding !== 'utf8') {
     return fromTexts(Buffer.from(key).toString('latin1'), Buffer.from(value).toString('latin1'), encoding);
   }
+  if (backslashes === 'keep' || !line.includes(backslash)) return { type: 'record', key, value };
+  if (backslashes === undefined) return malformed(backslashDoubt);
   const keyBytes = unescapeTsvField(key);
   const valueBytes = unescapeTsvField(value);
   if (keyBytes === undefined || valueBytes === undefined) {
-    return malformed('a backslash must be followed by t, n, r or another backslash');
+    return malformed(
+      'a backslash must be followed by t, n, r or another backslash; --backslashes keep takes it as it is',
+    );
   }
   return { type: 'record', key: keyBytes, value: valueBytes };
 }
+
+const backslashDoubt =
+  'a backslash may be part of the text, as in a spreadsheet, or begin an escape such as \\t, as scan writes it; --backslashes keep or --backslashes escapes tells which';
 
 const doubt =
   'a field stands in quotes, as a spreadsheet writes one with a comma, and as text that has quotes; --quotes remove or --quotes keep tells which';

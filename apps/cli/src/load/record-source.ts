@@ -1,10 +1,11 @@
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { unescapeTsvField } from '../tsv-field.ts';
 import type { InputRecord } from './input-record.ts';
 import { readJsonDocument } from './json-records.ts';
 import { type InputPosition, lineEndOf, readLines } from './line-reader.ts';
 import {
+  foreign,
+  furtherFieldsHint,
   type LineFormat,
   malformed,
   parseRecordLine,
@@ -13,8 +14,9 @@ import {
   withinLimits,
 } from './record-line.ts';
 import { pairOfRow, type RowReader, readTable } from './table-records.ts';
-import { isTitle, plainName, rowsLookedAt, type TableOptions, type TableShape, tableShape } from './table-shape.ts';
+import { furtherColumnOf, type TableOptions, type TableShape, tableShape } from './table-shape.ts';
 import type { TextInput } from './text-input.ts';
+import { tsvLinesOf, tsvTableOf } from './tsv-form.ts';
 
 /** The formats that `load` reads: NDJSON, one document of JSON, TSV and CSV. */
 export type LoadFormat = LineFormat | 'json' | 'csv';
@@ -37,19 +39,36 @@ export function recordSource(input: TextInput, options: SourceOptions, note: (te
   if (format === 'json') {
     return (start, limits) => after(start, readJsonDocument(input.read(0), options, maxRecordBytes(limits)), limits);
   }
-  const table = format === 'ndjson' ? undefined : tableOf(input, format, options, note);
-  if (table !== undefined) return tableSource(input, table, (row) => pairOfRow(row, table, options));
-  return (start, limits) => readRecordLines(input, start, format === 'ndjson' ? 'ndjson' : 'tsv', options, limits);
+  if (format === 'ndjson') return (start, limits) => readRecordLines(input, start, format, options, limits);
+  const table =
+    format === 'csv' ? tableShape(input.sample.toString(), input.name, options) : tsvTableOf(input, options, note);
+  if (table !== undefined) {
+    checkPairTable(input.name, table, options);
+    return tableSource(input, table, (row) => pairOfRow(row, table, options));
+  }
+  const { backslashes, isScanned } = tsvLinesOf(input, options);
+  return async function* (start, limits) {
+    for await (const record of readRecordLines(input, start, 'tsv', { ...options, backslashes }, limits)) {
+      yield isScanned ? record : { ...record, content: foreign(record.content) };
+    }
+  };
+}
+
+function checkPairTable(name: string, table: TableShape, { backslashes, value }: SourceOptions): void {
+  if (backslashes === 'escapes') {
+    throw new CommandError(`${name} is read as a table, whose backslashes begin no escapes`, exitCode.usage, {
+      hint: '--no-header and --quotes keep read the lines of scan',
+    });
+  }
+  const further = table.heading?.[furtherColumnOf(table, table.heading)];
+  if (value !== undefined || further === undefined) return;
+  const text = `${name} has the column ${JSON.stringify(further.trim().slice(0, 40))} beside its keys and values`;
+  throw new CommandError(text, exitCode.badData, { hint: furtherFieldsHint('value') });
 }
 
 /** The records that `readRow` makes of a table's rows. */
 export function tableSource(input: TextInput, table: TableShape, readRow: RowReader): RecordSource {
   return (start, limits) => after(start, readTable(input.read(0), table, readRow, maxRecordBytes(limits)), limits);
-}
-
-/** The options as they apply to TSV. */
-export function tabbed<Options extends SourceOptions>(options: Options): Options & Pick<TableShape, 'keepsQuotes'> {
-  return { ...options, separator: options.separator ?? '\t', keepsQuotes: options.quotes === 'keep' };
 }
 
 /** The format that a file's name or first bytes suggest. */
@@ -83,66 +102,6 @@ function isDocument(text: string): boolean {
   }
   const isAlone = rest.every((other) => other.trim() === '');
   return isAlone && typeof first === 'object' && first !== null && !('key' in first || 'value' in first);
-}
-
-/** TSV is a table where it has a heading or quotes that only spreadsheets write; otherwise lines as `scan` prints them. */
-function tableOf(
-  input: TextInput,
-  format: 'tsv' | 'csv',
-  options: SourceOptions,
-  note: (text: string) => void,
-): TableShape | undefined {
-  const sample = input.sample.toString('utf8');
-  if (format === 'csv') return tableShape(sample, input.name, options);
-  const { key, value, header, separator, quotes } = options;
-  const layout = tabbed(options);
-  if (key !== undefined || value !== undefined || header === true || separator !== undefined) {
-    return tableShape(sample, input.name, layout);
-  }
-  const lines = sample.replace(/^\ufeff/, '').split(/\r\n|\r|\n/);
-  const rows = lines.filter((line) => line.trim() !== '').map((line) => line.split('\t'));
-  const at = header === false ? -1 : rows.slice(0, rowsLookedAt).findIndex(isHeading);
-  const names = rows[at];
-  if (names !== undefined) {
-    const above = rows.slice(0, at);
-    const isPlain = names.length === 2 && !names.some((name) => name.startsWith('"'));
-    if (!isPlain || !mayBeScanned(rows)) return tableShape(sample, input.name, layout);
-    if (at === 0) {
-      note(`the first line of ${input.name} names the columns; if it is a record, load the file with --no-header`);
-      return tableShape(sample, input.name, layout);
-    }
-    // A title with an empty cell beside it reads like a key with an empty value.
-    if (above.every(isTitle)) {
-      const beginning = [...above, names].map((cells) => cells.join('\\t')).join('\\n');
-      throw new CommandError(`${input.name} begins with "${beginning}"`, exitCode.badData, {
-        hint: '--header takes that for the names of the columns, --no-header for a record',
-      });
-    }
-  }
-  const isQuoted = quotes === 'remove' || (quotes === undefined && hasTableQuotes(lines));
-  return isQuoted ? tableShape(sample, input.name, { ...layout, header: false }) : undefined;
-}
-
-function isHeading(cells: readonly string[]): boolean {
-  const names = cells.map(plainName);
-  return names.includes('key') && names.includes('value');
-}
-
-/** Whether the first rows are as `scan` prints them: two cells each, in the order of their keys. The last row may be cut off. */
-function mayBeScanned(rows: readonly (readonly string[])[]): boolean {
-  const keys = rows.map(([key = '']) => unescapeTsvField(Buffer.from(key)));
-  return rows.every((cells, at) => {
-    if (cells.length !== 2) return at === rows.length - 1;
-    const [before, key] = [keys[at - 1], keys[at]];
-    return before === undefined || key === undefined || Buffer.compare(before, key) < 0;
-  });
-}
-
-/** Whether all fields stand in quotes, or some line makes sense only if quotes hold a tab or a line end together. */
-function hasTableQuotes(lines: readonly string[]): boolean {
-  const filled = lines.slice(0, Math.max(1, lines.length - 1)).filter((line) => line.trim() !== '');
-  if (filled.length > 0 && filled.every((line) => /^"([^"]|"")*"\t"([^"]|"")*"$/.test(line))) return true;
-  return filled.some((line) => /(^|\t)"([^"]|"")*$/.test(line) || /(^|\t)"([^"\t]|"")*\t([^"]|"")*"(\t|$)/.test(line));
 }
 
 /** A record takes its limits at most, however its text writes a byte. */

@@ -18,7 +18,7 @@ export const defaultRecordWriterConfig: RecordWriterConfig = {
 };
 
 /** One attempt to put a record; rejects when it was refused, failed, or its outcome is unknown. */
-export type PutAttempt = (key: Uint8Array, value: Uint8Array) => Promise<void>;
+export type PutAttempt = (key: Uint8Array, value: Uint8Array, expiresAt?: Date) => Promise<void>;
 
 /** The kind of a failed write: the record can never be written, the user lacks the right, or it is worth trying again. */
 export type FailureKind =
@@ -53,11 +53,11 @@ export class RecordWriter {
     return this.#waiting;
   }
 
-  async write(key: Uint8Array, value: Uint8Array): Promise<WriteOutcome> {
+  async write(key: Uint8Array, value: Uint8Array, expiresAt?: Date): Promise<WriteOutcome> {
     const { classify, clock, config, interrupt, put } = this.#options;
     for (let attempt = 1; ; attempt += 1) {
       try {
-        await put(key, value);
+        await put(key, value, expiresAt);
         this.#lastSuccessMs = clock.monotonicMs();
         return { type: 'written' };
       } catch (cause) {

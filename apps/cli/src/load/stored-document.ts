@@ -1,15 +1,16 @@
-import type { Pair } from '@flotilla/client';
 import { utf8TextOf } from '@flotilla/runtime';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import type { StoredEntry } from '../stored-entry.ts';
+import { documentExpiryField } from './expiry-field.ts';
 import { keyOf, type Members, membersOf } from './json-members.ts';
 
 /**
- * An entry as a document that has its key in the field `keyName`, which is added where it is absent.
+ * An entry as a document that has its key in the field `keyName`, which is added where it is absent, and its expiry in a last field.
  *
  * @throws {CommandError} when `load` could not make the entry of any document.
  */
-export function storedDocument(pair: Pair, keyName: string): Members {
+export function storedDocument(pair: StoredEntry, keyName: string): Members {
   const refusal = (
     message: string,
     hint = 'without --key, export writes any keys and values, and with --typed also tuples and dates as JSON',
@@ -19,9 +20,14 @@ export function storedDocument(pair: Pair, keyName: string): Members {
   const keyJson = JSON.stringify(key);
   const members = membersOf(utf8TextOf(pair.value) ?? '');
   if (members === undefined) throw refusal(`the value of ${keyJson} is no JSON object`);
+  if (members.has(documentExpiryField) || keyName === documentExpiryField)
+    throw refusal(`${keyJson} has a field "${documentExpiryField}", which load would take for its expiry`);
+  const { expiresAt } = pair;
+  const fields =
+    expiresAt === undefined ? members : new Map([...members, [documentExpiryField, JSON.stringify(expiresAt)]]);
   const field = members.get(keyName);
-  if (field === undefined) return new Map([[keyName, keyJson], ...members]);
-  if (keyOf(field) === key) return members;
+  if (field === undefined) return new Map([[keyName, keyJson], ...fields]);
+  if (keyOf(field) === key) return fields;
   throw refusal(
     `the field ${JSON.stringify(keyName)} of ${keyJson} is ${field.slice(0, 40)}, and not the key`,
     'give --key a name that no field has',

@@ -2,8 +2,16 @@ import { Readable } from 'node:stream';
 import { type CsvError, parse } from 'csv-parse';
 import { unguarded } from './column-type.ts';
 import type { InputRecord } from './input-record.ts';
-import { fromTexts, malformed, type RecordLine, type RecordShape } from './record-line.ts';
-import type { TableShape } from './table-shape.ts';
+import {
+  expiring,
+  foreign,
+  fromTexts,
+  furtherFieldsHint,
+  malformed,
+  type RecordLine,
+  type RecordShape,
+} from './record-line.ts';
+import { furtherColumnOf, type TableShape } from './table-shape.ts';
 
 /** Makes the record of a row that has the table's width. */
 export type RowReader = (row: readonly string[]) => RecordLine;
@@ -86,8 +94,18 @@ function rowContent(cells: readonly string[], table: TableShape, readRow: RowRea
   return readRow(row);
 }
 
-/** The pair in the columns for keys and values. */
+/** The pair in the columns for keys and values. Other cells are left out only if the user has chosen the column of the values. */
 export function pairOfRow(row: readonly string[], table: TableShape, shape: RecordShape): RecordLine {
+  const further = shape.value === undefined ? furtherColumnOf(table, row) : -1;
+  if (further !== -1) {
+    const hint = furtherFieldsHint(table.heading === undefined ? String(table.value + 1) : 'value');
+    return malformed(`column ${further + 1} holds neither the key nor the value; ${hint}`);
+  }
+  const pair = expiring(decodedPair(row, table, shape), row[table.expiry ?? -1]?.trim());
+  return table.encoding === undefined ? foreign(pair) : pair;
+}
+
+function decodedPair(row: readonly string[], table: TableShape, shape: RecordShape): RecordLine {
   const texts = [row[table.key] ?? '', row[table.value] ?? ''] as const;
   if (texts.some((text) => text.includes('\ufffd'))) return malformed(notUtf8);
   // In a table that `export` has not written, an empty cell is a key that somebody left out.

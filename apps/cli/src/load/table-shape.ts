@@ -2,6 +2,7 @@ import { parse } from 'csv-parse/sync';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { typedName } from './column-type.ts';
+import { expiryField } from './expiry-field.ts';
 
 /** How a table of values separated by a character is laid out. */
 export interface TableShape {
@@ -10,10 +11,11 @@ export interface TableShape {
   readonly linesBefore: number;
   /** Cells in a row; further ones must be empty. */
   readonly width: number;
-  /** Positions of the columns with keys and values, and of the one that tells how a row is encoded. */
+  /** Positions of the columns with keys and values, and of those that tell how a row is encoded and when it expires. */
   readonly key: number;
   readonly value: number;
   readonly encoding: number | undefined;
+  readonly expiry?: number | undefined;
   /** Whether a space follows each separator, as in hand-typed files; it belongs to no cell then. */
   readonly isSpaced: boolean;
   /** Whether quotes are ordinary characters. */
@@ -67,9 +69,14 @@ export function tableShape(
   throw refusal(name, candidates, options);
 }
 
-/** Whether the table has the columns for keys and for values. */
-export function hasPairColumns(sample: string, options: TableOptions): boolean {
-  return possibleShapes(sample, options).found.length > 0;
+/** Whether the table has the columns for keys and for values, and no other. */
+export function hasOnlyPairColumns(sample: string, options: TableOptions): boolean {
+  return possibleShapes(sample, options).found.some((shape) => furtherColumnOf(shape, shape.heading ?? []) === -1);
+}
+
+/** The first column in which a row has something that is no part of a pair; -1 if there is none. */
+export function furtherColumnOf({ encoding, expiry, key, value }: TableShape, row: readonly string[]): number {
+  return row.findIndex((cell, at) => cell.trim() !== '' && ![key, value, encoding, expiry].includes(at));
 }
 
 function possibleShapes(sample: string, options: TableOptions & Pick<TableShape, 'keepsQuotes'>) {
@@ -118,16 +125,17 @@ function namedShape(rows: readonly SampleRow[], separator: string, options: Tabl
     const key = documents ? fieldColumn(cells, keyName) : names.indexOf(plainName(keyName));
     const value = documents ? key : names.indexOf(plainName(valueName));
     if (key !== -1 && value !== -1) {
-      const encoding = names.indexOf('encoding');
       const isSpaced = cells.slice(1).every((cell) => cell.startsWith(' '));
-      const isOurs = encoding !== -1 && options.key === undefined && options.value === undefined;
+      const isOurs = plainName(keyName) === 'key' && options.value === undefined;
+      const ours = (name: string) => (isOurs && names.includes(name) ? names.indexOf(name) : undefined);
       return {
         separator,
         linesBefore: line,
         width: names.length,
         key,
         value,
-        encoding: isOurs ? encoding : undefined,
+        encoding: ours('encoding'),
+        expiry: ours(plainName(expiryField)),
         isSpaced,
         heading: isSpaced ? cells.map(withoutQuotes) : cells,
       };

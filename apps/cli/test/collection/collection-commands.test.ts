@@ -108,7 +108,7 @@ test('a load resumes only in the collection in which it stopped', async () => {
   onTestFinished(() => rm(directory, { recursive: true }));
   const file = join(directory, 'fruit.tsv');
   await writeFile(file, `apple\tred\nplum\tblue\n${'k'.repeat(7 * 1024 + 1)}\tlong\n`);
-  const load = (...args: string[]) => bench.run('load', file, '--no-header', ...args);
+  const load = (...args: string[]) => bench.run('load', file, '--no-header', '--values', 'text', ...args);
   expect(await load('--in', 'first')).toBe(65);
   expect(await load('--in', 'first')).toBe(65);
   expect(bench.terminal.errors).toContain('resuming behind line 2');

@@ -137,7 +137,12 @@ test('JSON has tuples and dates for jq, and an edit is loaded or refused, never 
   const edited = (line: object) => ({ input: JSON.stringify({ ...line, document: { ...document, n: 2 } }) });
   await run('events', ['load', '-'], { ...refused, ...edited(plain) });
   await run('events', ['load', '-'], { ...refused, ...edited({ key: typed.key }) });
-  await run('events', ['load', '-'], edited(typed));
+  await run('events', ['load', '-'], {
+    ...refused,
+    input: JSON.stringify({ ...typed, document: { $date: '2024-05-01 12:00Z' } }),
+  });
+  expect(bench.terminal.errors).toContain('a time with T and its zone');
+  await run('events', ['load', '-'], edited({ ...typed, spelling: '{ "n": 1 }' }));
   expect(await dated('events').get(['acme', 7])).toEqual({ at: new Date(0), n: 2 });
 });
 
@@ -218,7 +223,7 @@ test.each([
 });
 
 test('an object that cannot be a record has a record in each member', async () => {
-  await run('words', ['load', '-'], { input: pretty('{"key":"a","value":"b","word":"c"}') });
+  await run('words', ['load', '-', '--values', 'text'], { input: pretty('{"key":"a","value":"b","word":"c"}') });
   expect(await run('words', ['scan'])).toBe('key\ta\nvalue\tb\nword\tc\n');
 });
 

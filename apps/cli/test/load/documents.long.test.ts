@@ -95,14 +95,51 @@ test('options and headings give types', async () => {
 });
 
 test.each<[string, string, string[]]>([
-  ['a.csv', 'sku,Value,more\na,1,x\n', []],
+  ['a.csv', 'sku,value,more\na,1,x\n', []],
   ['-', '{"sku":"a","value":"1","more":"x"}\n', []],
-  ['a.json', '[{"sku":"a","value":1,"more":"x"}]', ['--json-values']],
-  ['a.ndjson', '{"sku":"b"}\n{"sku":"a","value":"1","more":"x"}\n', ['--skip-bad']],
-])('what loads as pairs does so unless --documents is given: %s', async (name, content, flags) => {
-  expect(await loaded(name, content, flags)).toEqual({ a: 1 });
-  expect(bench.terminal.errors).toContain('--documents');
-  expect(await loaded(name, content, [...flags, '--documents'])).toMatchObject({ a: { sku: 'a', more: 'x' } });
+  ['a.ndjson', '{"sku":"b","value":"2"}\n{"sku":"a","value":"1","more":"x"}\n', []],
+  ['a.ndjson', '{"value":"2"}\n{"sku":"a","value":"1","more":"x"}\n', ['--skip-bad']],
+])('the fields beside one named value stay, unless --value is given: %s, case %#', async (name, content, flags) => {
+  expect(await loaded(name, content, flags)).toMatchObject({ a: { sku: 'a', more: 'x' } });
+  expect(await loaded(name, content, [...flags, '--value', 'value'])).toMatchObject({ a: 1 });
+});
+
+test('a table of keys and values gives pairs, and such JSON needs an option', async () => {
+  expect(await loaded('a.csv', 'sku,Value\na,1\n')).toEqual({ a: 1 });
+  const line = '{"sku":"a","value":"1"}\n';
+  expect(await loaded('a.ndjson', line)).toContain('have only the fields "sku" and "value"');
+  expect(await loaded('a.ndjson', line, ['--documents'])).toEqual({ a: { sku: 'a', value: '1' } });
+  expect(await loaded('a.json', '[{"sku":"a","value":1}]', ['--json-values'])).toEqual({ a: 1 });
+});
+
+test('plain texts are stored only where programs read text', async () => {
+  const table = 'sku,value\na,red\n';
+  expect(await loaded('a.csv', table, [], 'colours')).toContain('--values text');
+  expect(await bench.run('load', join(directory, 'a.csv'), '--in', 'colours', '--key', 'sku', '--values', 'text')).toBe(
+    0,
+  );
+  expect(await bench.run('load', join(directory, 'a.csv'), '--in', 'colours', '--key', 'sku')).toBe(0);
+  expect(await transactions.client.collection('colours', { values: 'text' }).get('a')).toBe('red');
+});
+
+test('a second file cannot give a field another type by itself', async () => {
+  await loaded('a.ndjson', '{"sku":1,"n":null}\n{"sku":2,"zip":"01234","n":7}\n', [], 'towns');
+  const second = 'sku,zip,n,new\n3,12345,,1\n';
+  expect(await loaded('a.csv', second, [], 'towns')).toContain(
+    'the file reads as sku:text,zip:number, but the collection has sku:number,zip:text',
+  );
+  expect(await loaded('a.csv', second, ['--types', 'sku:number,zip:text'], 'towns')).toMatchObject({
+    3: { zip: '12345' },
+  });
+  expect(await loaded('a.csv', 'sku:number,n\n4,n/a\n', [], 'towns')).toContain('the collection has n:number');
+});
+
+test('cells that differ only as text need a type, and export gives them one', async () => {
+  const table = 'sku,version\na,1.10\nb,1.1\n';
+  expect(await loaded('a.csv', table)).toContain('has 1.10 and 1.1, which are equal as numbers');
+  expect(await loaded('a.csv', table, ['--types', 'version:text'])).toMatchObject({ a: { version: '1.10' } });
+  await loaded('a.csv', table, ['--types', 'version:number']);
+  expect(await exported('csv')).toContain('sku,version:number');
 });
 
 test.each<[string, string, string | Buffer, string[]?]>([
@@ -121,12 +158,12 @@ test.each<[string, string, string | Buffer, string[]?]>([
 });
 
 test('a load goes on behind a mended line, and starts over when that line changes a type', async () => {
-  for (const [cell, n, said] of [
+  for (const [cell, n, said, ...flags] of [
     ['7', 1, 'resuming'],
-    ['007', '1', 'starting over'],
+    ['007', '1', 'starting over', '--force'],
   ] as const) {
     expect(await loaded('mended.csv', 'sku,n\na,1\nb\n', [], cell)).toContain('line 3');
-    expect(await loaded('mended.csv', `sku,n\na,1\nb,${cell}\n`, [], cell)).toMatchObject({ a: { n }, b: {} });
+    expect(await loaded('mended.csv', `sku,n\na,1\nb,${cell}\n`, flags, cell)).toMatchObject({ a: { n }, b: {} });
     expect(bench.terminal.errors).toContain(said);
   }
 });
@@ -176,6 +213,7 @@ test.each(['csv', 'tsv', 'ndjson', 'json'])('any documents come back from %s', a
   );
   for (const sample of await fc.sample(fc.dictionary(awkward, fields), { seed: 1, numRuns: 12 })) {
     const documents = Object.entries(sample).map(([sku, rest]) => ({ sku, ...rest }));
+    if (documents.length === 0) continue;
     const stored = await loaded('a.json', JSON.stringify(documents));
     expect(Object.keys(stored)).toHaveLength(documents.length);
     expect(await loaded(`back.${format}`, await exported(format))).toEqual(stored);

@@ -6,7 +6,7 @@ import type { TextEncoding } from '../../src/text-encoding.ts';
 const limits = { maxKeyBytes: 8, maxValueBytes: 10 };
 
 function parse(line: string | Buffer, format: LineFormat = 'ndjson', encoding: TextEncoding = 'utf8'): string {
-  const parsed = parseRecordLine(Buffer.from(line as Buffer), format, { encoding }, limits);
+  const parsed = parseRecordLine(Buffer.from(line as Buffer), format, { encoding, backslashes: 'escapes' }, limits);
   if (parsed.type === 'malformed') return `malformed: ${parsed.reason}`;
   if (parsed.type === 'blank') return 'blank';
   return `${Buffer.from(parsed.key).toString('latin1')}=${Buffer.from(parsed.value).toString('latin1')}`;
@@ -23,14 +23,14 @@ test.each([
   ['null', 'malformed: expected an object with "key" and "value", got null'],
   ['{"key":"a"}', 'malformed: "value" must be a string, got nothing'],
   ['{"key":"a","value":7}', 'malformed: "value" must be a string, got a number'],
-  ['{"key":"a","value":"b","ttl":7}', 'malformed: unknown field "ttl"'],
+  ['{"key":"a","value":"b","ttl":7}', expect.stringMatching(/^malformed: unknown field "ttl"; .*--value value/)],
   ['{"key":"a","value":"b","encoding":"latin1"}', 'malformed: "encoding" must be "utf8", "hex" or "base64"'],
   ['{"key":"\\ud800","value":"b"}', 'malformed: "key" is not well-formed Unicode'],
   ['{"key":"","value":"b"}', 'malformed: key is empty'],
   ['{"key":"ninebytes","value":"b"}', 'malformed: key has 9 bytes; the limit is 8'],
   ['{"key":"a","value":"ééééé!"}', 'malformed: value has 11 bytes; the limit is 10'],
 ])('reads the NDJSON line %s', (line, expected) => {
-  expect(parse(line)).toBe(expected);
+  expect(parse(line)).toEqual(expected);
 });
 
 test('refuses NDJSON that is not UTF-8', () => {
@@ -47,8 +47,14 @@ test.each([
     'a\tb\tc',
     'malformed: expected two columns separated by a tab, got more (--key and --value choose columns; write a tab inside a value as \\t)',
   ],
-  ['a\t\\x', 'malformed: a backslash must be followed by t, n, r or another backslash'],
-  ['a\tb\\', 'malformed: a backslash must be followed by t, n, r or another backslash'],
+  [
+    'a\t\\x',
+    'malformed: a backslash must be followed by t, n, r or another backslash; --backslashes keep takes it as it is',
+  ],
+  [
+    'a\tb\\',
+    'malformed: a backslash must be followed by t, n, r or another backslash; --backslashes keep takes it as it is',
+  ],
   ['\tb', 'malformed: key is empty'],
 ])('reads the TSV line %j', (line, expected) => {
   expect(parse(line, 'tsv')).toBe(expected);

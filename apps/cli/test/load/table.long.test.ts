@@ -43,10 +43,42 @@ test.each<[string, string | Buffer]>([
   ['typed so in quotes', `"key", "value"\n"apple", "red, ripe"\n"bañana", "say ""yellow"""\n`],
   ['that names its separator', `sep=;\r\n${rows.replaceAll(/(key|apple|na),/g, '$1;')}`],
   ['with a title, empty rows and empty cells', `Fruit,,\n,,\n${rows.replaceAll('\n', ',,\n')},,,\n`],
-  ['with other columns around, in another order', 'id,Value ,KEY\n1,"red, ripe",apple\n2,"say ""yellow""",bañana\n'],
   ['put together from two', `\ufeffkey,value\napple,"red, ripe"\n\ufeffkey,value\nbañana,"say ""yellow"""\n`],
 ])('reads CSV %s', async (_what, content) => {
   expect(await loaded('fruit.csv', content)).toEqual(fruit);
+});
+
+test('a further column is left out only if --value is given', async () => {
+  const table = 'id,Value ,KEY\n1,"red, ripe",apple\n2,"say ""yellow""",bañana\n';
+  expect(await loaded('a.csv', table)).toContain('has the column "id" beside its keys and values');
+  expect(await loaded('a.csv', table, '--value', 'value')).toEqual(fruit);
+  expect(await loaded('a.csv', 'key,value,\na,1,keep me\n')).toContain('line 2: column 3 holds neither');
+  expect(await loaded('b.csv', 'a,1,x\n', '--no-header', '--key', '1')).toContain('--value 2 leaves the rest out');
+  expect(await loaded('a.ndjson', '{"id":"a","value":"1","more":"x"}\n', '--key', 'id')).toContain(
+    'unknown field "more"',
+  );
+});
+
+test('TSV with a doubtful heading or backslash needs an option, unless scan may have piped it', async () => {
+  const paths = 'name\tpath\r\nreport\tC:\\temp\\new.txt\r\n';
+  for (const content of [paths, 'Artikel\tPreis\nZange\t3\n', '"name"\t"path"\n"a"\t"b"\n'])
+    expect(await loaded('a.tsv', content)).toContain('which may be a heading');
+  expect(await loaded('a.tsv', paths, '--key', 'name', '--value', 'path')).toEqual({ report: 'C:\\temp\\new.txt' });
+  const line = 'a\tdocs\\readme\n';
+  expect(await loaded('a.tsv', line)).toContain('--backslashes keep or --backslashes escapes');
+  expect(await loaded('a.tsv', line, '--backslashes', 'keep')).toEqual({ a: 'docs\\readme' });
+  expect(await loaded('a.tsv', line, '--backslashes', 'escapes')).toEqual({ a: 'docs\readme' });
+  for (const [input, code] of [
+    ['apple\tred\nlime\tone\\ntwo\n', 0],
+    [paths, 65],
+    ['name\tcolour\nplum\tblue\n', 65],
+    ['a\tC:\\temp\n', 65],
+    ['b\tdocs\\readme\na\t1\n', 65],
+  ] as const) {
+    bench.clear();
+    bench.terminal.type(input);
+    expect(await bench.run('load', '-'), input).toBe(code);
+  }
 });
 
 test('columns are chosen by name, or by number without a heading', async () => {
@@ -91,7 +123,7 @@ test.each<[string, string | Buffer, ...string[]]>([
   ['a.tsv', 'Fruit\t\t\nkey\tvalue\tencoding\na\tb, c\t\n'],
   ['a.tsv', '"a"\t"b, c"\n'],
   ['a.tsv', 'a\t"b, c"\n', '--quotes', 'remove'],
-  ['a.txt', utf16('id\tkey\tvalue\r\n1\ta\t"b, c"\r\n')],
+  ['a.txt', utf16('id\tkey\tvalue\r\n1\ta\t"b, c"\r\n'), '--value', 'value'],
   ['a.json', '{"a": "b, c"}'],
   ['a.json', '{\n  "a":\n    "b, c"\n}\n'],
   ['a.json', utf16('\n[ {"key":"a", "value":"b, c"} ]')],
@@ -156,7 +188,7 @@ test.each(['csv', 'tsv', 'json', 'ndjson'])('reads back what export writes as %s
       bench.cluster.pairs.clear();
       for (const [key, value] of before) bench.cluster.pairs.set(key, value);
       const held = new Map(bench.cluster.pairs);
-      expect(await bench.run('export', file)).toBe(0);
+      expect(await bench.run('export', file, '--allow-empty')).toBe(0);
       bench.cluster.pairs.clear();
       const code = await bench.run('load', file);
       expect([code, bench.terminal.errors]).toEqual([0, expect.anything()]);

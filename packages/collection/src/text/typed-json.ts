@@ -12,6 +12,19 @@ import { dateOfIso } from './time-text.ts';
 import { typedArrayOf, typedArrays } from './value-text.ts';
 
 const noValue = Symbol('no value');
+/** What the marks take, for the message of a refusal. The others are typed arrays. */
+const operandForms: Readonly<Record<string, string>> = {
+  $date:
+    'a day such as "2024-05-01", or a time with T and its zone such as "2024-05-01T12:00:00Z" or "2024-05-01T14:00:00+02:00"',
+  $bigint: 'its digits as a string, such as "12"',
+  $bytes: 'padded base64',
+  $number: '"NaN", "Infinity", "-Infinity" or "-0"',
+  $undefined: 'true',
+  $set: 'a list',
+  $map: 'a list of pairs, such as [["a", 1]]',
+  $regexp: 'its source and its flags, such as ["a+", "i"]',
+  $object: 'an object',
+};
 const base64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
 /** By the names of the marks. Each gives `noValue` for an operand that it does not take. */
@@ -56,8 +69,10 @@ export function valueOfTypedJson(json: unknown): unknown {
   const mark = markOf(json);
   if (mark === undefined) return withFields(json, valueOfTypedJson);
   const value = readers.get(mark)?.(json[mark]);
-  if (value === noValue) throw invalid(`${shown(json[mark])} is no valid ${mark}`);
-  return value;
+  if (value !== noValue) return value;
+  throw invalid(
+    `${shown(json[mark])} is no valid ${mark}; write ${operandForms[mark] ?? 'a list of numbers that fit the type'}`,
+  );
 }
 
 function markOf(object: object): string | undefined {

@@ -1,8 +1,8 @@
 // Which entries `scan`, `export`, `count` and `aggregate` read.
-import type { Pair } from '@flotilla/client';
 import type { KeyRange, KeyReads } from '../../cluster-connection.ts';
 import { type CommandContext, CommandError } from '../../command-context.ts';
 import { exitCode } from '../../exit-code.ts';
+import type { StoredEntry } from '../../stored-entry.ts';
 import { bytesFromArgument, encodingOf } from '../../text-argument.ts';
 import type { ReadPlace } from '../collection-option.ts';
 import type { TextOptions } from '../entry-meaning.ts';
@@ -52,7 +52,7 @@ export async function selectedPages(
   context: CommandContext,
   args: Selection & ScanOrder,
   keys: KeyReads,
-): Promise<AsyncIterable<readonly Pair[]>> {
+): Promise<AsyncIterable<readonly StoredEntry[]>> {
   const range = { ...(await keyRangeOf(context, args, keys)), reverse: args.reverse };
   if (args.where === undefined && args.by === undefined) return keys.scanPages(range, args.limit, context.interrupt);
   return (await import('./query.ts')).queriedPages(keys, args, range);
