@@ -222,13 +222,18 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
   async patch(key: Key, given: unknown, options?: Options & ExpiryOptions): Promise<Value> {
     checkOptions('patch', options, known.update);
     const storedKey = this.#shape.storedKey(key);
-    const { apply, encoded, errorOf } = entryPatch(this.#shape, storedKey, given, options);
+    const patch = entryPatch(this.#shape, storedKey, given, options);
+    const { encoded } = patch;
     if (encoded === undefined) {
-      const { value = noBytes } = await this.#change(storedKey, (present) => apply(present?.value, true), options);
+      const { value = noBytes } = await this.#change(
+        storedKey,
+        (present) => patch.apply(present?.value, true),
+        options,
+      );
       return this.#shape.decode(storedKey, value);
     }
     const { answer } = await this.#send({ op: EntryOp.PatchEntry, key: storedKey, value: encoded }, options);
-    if (answer.refusedPatch !== undefined) throw errorOf(answer.refusedPatch);
+    if (answer.refusedPatch !== undefined) throw patch.errorOf(answer.refusedPatch);
     return this.#shape.decode(storedKey, answer.patched ?? noBytes);
   }
 
@@ -258,7 +263,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
 
   async batch(writes: readonly BatchWrite<Value, Key>[], options: Options = {}): Promise<string> {
     checkOptions('batch', options, callOptions);
-    const stored = await storedWrites(this.#shape, writes);
+    const stored = await storedWrites(this.#shape, writes, this.#deps.config);
     const bytes = stored.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
     const reads = stored.some(({ ifVersion, keepsExpiry }) => ifVersion !== undefined || keepsExpiry);
     const { committed } = await (reads ? this.#deps.transact : this.#deps.transactWithoutSnapshot)(

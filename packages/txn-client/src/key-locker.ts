@@ -30,6 +30,9 @@ export interface LockingTransaction {
   catchUp(commit: bigint, key: Uint8Array): Promise<void>;
 }
 
+/** Takes the value of a key that is locked now; `undefined` for an absent one. */
+export type TakeValue = (key: Uint8Array, value: Uint8Array | undefined) => Promise<void> | undefined;
+
 /** Each lock of a request holds a copy of the primary key, which may have 8 KiB. */
 const maxKeysPerRequest = 256;
 
@@ -57,9 +60,15 @@ export class KeyLocker {
 
   /** Resolves with the values, in the order of `keys`. */
   async lock(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    const values = new Map<string, Uint8Array | undefined>();
+    await this.lockEach(keys, (key, value) => void values.set(keyText(key), value));
+    return keys.map((key) => values.get(keyText(key)));
+  }
+
+  /** Hands each value to `take` before further keys are locked, so that only one answer's values are in memory. */
+  async lockEach(keys: readonly Uint8Array[], take: TakeValue): Promise<void> {
     const sorted = [...keys].sort(compareKeys);
     const placed = sorted.map((key) => routable({ key }));
-    const values = new Map<string, Uint8Array>();
     const wait = new KeyWait(sorted, this.#tx.locks, this.#tx.claim, this.#deps);
     try {
       for (let from = 0; from < placed.length;) {
@@ -67,15 +76,16 @@ export class KeyLocker {
         const locked = items.map(({ key }) => key);
         wait.noteLocked();
         this.#keep(locked);
-        for (const [at, { isFound, value }] of response.values.entries())
-          if (isFound) values.set(keyText(locked[at] as Uint8Array), value);
         if (response.newestCommitTs) await this.#tx.catchUp(response.newestCommitTs, locked[0] as Uint8Array);
+        for (const [at, { isFound, value }] of response.values.entries()) {
+          const taking = take(locked[at] as Uint8Array, isFound ? value : undefined);
+          if (taking !== undefined) await taking;
+        }
         from += items.length;
       }
     } finally {
       wait.end();
     }
-    return keys.map((key) => values.get(keyText(key)));
   }
 
   /** Locks the first keys, as far as one region and one answer have them. */

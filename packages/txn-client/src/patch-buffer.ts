@@ -1,47 +1,39 @@
-import type { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText } from '@flotilla/region';
 import { packPatches } from '@flotilla/txn-format/internal';
+import type { BytePair } from './byte-pair.ts';
 import type { ReadRange } from './claimed-keys.ts';
 import type { TransactionConfig } from './config.ts';
-import type { TransactionError } from './transaction-error.ts';
+import { type KeyPatch, type PatchedKey, patchedValue } from './patched-key.ts';
+import { readInParts } from './read-in-parts.ts';
 import { tooManyWrites, type WriteBuffer } from './write-buffer.ts';
-
-/** A change of a key that does not depend on what the transaction has read. */
-export interface KeyPatch {
-  /** The patch as a leader takes it; `undefined` if only this client can apply it. */
-  readonly encoded: Uint8Array | undefined;
-  /** Makes the key's next stored value. @throws {TransactionError} if the patch is refused. */
-  apply(present: Uint8Array | undefined, checksBounds: boolean): Uint8Array | Promise<Uint8Array>;
-  /** The error for a leader's refusal. */
-  errorOf(refusal: kvrpcpb.PatchRefusal): TransactionError;
-}
 
 /** The keys that a read is about. */
 export type KeysOrRange = readonly Uint8Array[] | ReadRange;
 
-/** The patches of one key, in their order. */
-export interface PatchedKey {
-  readonly key: Uint8Array;
-  /** The key's `keyText`. */
-  readonly name: string;
-  readonly patches: KeyPatch[];
-  /** How many of them the key's preview has. */
-  previewed: number;
-}
-
 /** A request has no more bytes of patches, since a leader would not apply them. */
 const maxSentBytes = 256 * 1024;
+/** What a patch counts that has no encoded form. */
+const assumedPatchBytes = 64;
 
 /**
  * The patches of a transaction before its commit.
  *
  * For the transaction's own reads, a patched key may have a preview among the writes: its value in the snapshot, with the patches applied.
- * Invariant: a patched key has no other write, and no preview is committed.
+ * The patches that follow a put or a deletion are applied to that write, once the key is read, written again or committed.
+ *
+ * Invariant: a key of `byKey` has no other write than its preview, and no preview is committed.
  */
 export class PatchBuffer {
+  /** The keys whose newest values are patched, by their `keyText`. */
   readonly byKey = new Map<string, PatchedKey>();
   /** The patches that a put or a deletion has followed. They change nothing, but may still be refused. */
   readonly overwritten: PatchedKey[] = [];
+  /** The patches that are yet to be applied to the transaction's own writes. */
+  readonly #ofWrites = new Map<string, PatchedKey>();
+  /** For each key with a preview, how many of its patches that has. */
+  readonly #previewed = new Map<string, number>();
+  /** The keys whose write or preview lacks a patch. */
+  readonly #behind = new Map<string, PatchedKey>();
   readonly #writes: WriteBuffer;
   readonly #limits: TransactionConfig;
   #bytes = 0;
@@ -63,7 +55,7 @@ export class PatchBuffer {
     return true;
   }
 
-  /** Whether a key has a put or a deletion, to which a patch is applied at once. */
+  /** Whether a key has a put or a deletion, so that its patches do not need the stored value. */
   isWritten(name: string): boolean {
     return this.#writes.byKey.has(name) && !this.byKey.has(name);
   }
@@ -71,52 +63,86 @@ export class PatchBuffer {
   /** @throws {TransactionError} with code `transactionTooLarge`; the patch is left out then. */
   add(key: Uint8Array, name: string, patch: KeyPatch): void {
     const { maxTransactionBytes, maxTransactionKeys } = this.#limits;
-    const earlier = this.byKey.get(name);
-    const bytes = this.#bytes + (earlier ? 0 : key.length) + (patch.encoded?.length ?? 0);
-    const isFull = earlier === undefined && this.byKey.size + this.#writes.size >= maxTransactionKeys;
-    if (isFull || bytes > maxTransactionBytes) throw tooManyWrites(this.#limits);
+    const isNew = !this.byKey.has(name) && !this.#writes.byKey.has(name);
+    const bytes = this.#bytes + (isNew ? key.length : 0) + bytesOf(patch);
+    const keys = this.byKey.size + this.#writes.size - this.#previewed.size;
+    if ((isNew && keys >= maxTransactionKeys) || bytes > maxTransactionBytes) throw tooManyWrites(this.#limits);
     this.#bytes = bytes;
-    if (earlier === undefined) this.byKey.set(name, { key, name, patches: [patch], previewed: 0 });
-    else earlier.patches.push(patch);
+    const list = this.isWritten(name) ? this.#ofWrites : this.byKey;
+    const patched = list.getOrInsertComputed(name, () => ({ key, name, patches: [] }));
+    patched.patches.push(patch);
+    this.#behind.set(name, patched);
   }
 
   /** Takes in that a key was put or deleted. */
   noteWritten(key: Uint8Array): void {
     const patched = this.byKey.get(keyText(key));
     if (patched === undefined) return;
-    this.byKey.delete(patched.name);
+    for (const keys of [this.byKey, this.#previewed, this.#behind]) keys.delete(patched.name);
     this.overwritten.push(patched);
   }
 
   /** Whether a key's write is only a preview. */
   isPreview(key: Uint8Array): boolean {
-    return (this.byKey.get(keyText(key))?.previewed ?? 0) > 0;
+    return this.#previewed.has(keyText(key));
   }
 
-  /** The patched keys among some keys, or in a range, whose previews lack a patch. */
-  withoutPreview(of: KeysOrRange): PatchedKey[] {
-    const chosen =
-      'start' in of
-        ? [...this.byKey.values()].filter(
-            ({ key }) => compareKeys(of.start, key) <= 0 && (of.end === undefined || compareKeys(key, of.end) < 0),
-          )
-        : [...new Set(of.flatMap((key) => this.byKey.get(keyText(key)) ?? []))];
-    return chosen.filter(({ patches, previewed }) => previewed < patches.length);
+  /** Whether patches are yet to be applied to the put or deletion of this key, or of any key. */
+  followWrite(key?: Uint8Array): boolean {
+    return this.#ofWrites.size > 0 && (key === undefined || this.#ofWrites.has(keyText(key)));
   }
 
-  /** Brings a key's preview up to date. `present` is the value that the transaction reads without this. */
-  async preview(patched: PatchedKey, present: Uint8Array | undefined): Promise<void> {
-    // The bounds hold for the newest value, which the snapshot may lack.
-    const value = await patchedValue(present, patched.patches.slice(patched.previewed), false);
-    this.#writes.set(patched.key, value, patched.name);
-    patched.previewed = patched.patches.length;
+  /** Applies the patches that follow the put or deletion of this key, or of any key. @throws {TransactionError} if one is refused. */
+  async applyToWrites(key?: Uint8Array): Promise<void> {
+    for (const name of key === undefined ? this.#ofWrites.keys() : [keyText(key)]) {
+      const patched = this.#ofWrites.get(name);
+      if (patched === undefined) continue;
+      this.#writes.set(patched.key, await patchedValue(this.#writes.byKey.get(name)?.value, patched, true), name);
+      this.#ofWrites.delete(name);
+      this.#behind.delete(name);
+      for (const patch of patched.patches) this.#bytes -= bytesOf(patch);
+    }
+  }
+
+  /** Those of some keys, or of a range, which a read would find without one of their patches. */
+  behind(of: KeysOrRange): PatchedKey[] {
+    if (!('start' in of)) return [...new Set(of.flatMap((key) => this.#behind.get(keyText(key)) ?? []))];
+    const { end, start } = of;
+    const isWithin = ({ key }: PatchedKey) => compareKeys(start, key) <= 0 && (end === undefined || compareKeys(key, end) < 0);
+    return this.#behind.values().filter(isWithin).toArray();
+  }
+
+  /** Brings the writes and previews of such keys up to date. `read` gives what the transaction reads without that. */
+  async catchUp(
+    of: KeysOrRange,
+    read: (keys: readonly Uint8Array[]) => Promise<readonly (BytePair | undefined)[]>,
+  ): Promise<void> {
+    for await (const [patched, pair] of readInParts(this.behind(of), read)) {
+      const { key, name, patches } = patched;
+      if (this.#ofWrites.has(name)) {
+        await this.applyToWrites(key);
+        continue;
+      }
+      // The bounds hold for the newest value, which the snapshot may lack.
+      this.#writes.set(key, await patchedValue(pair?.value, patched, false, this.#previewed.get(name)), name);
+      this.#previewed.set(name, patches.length);
+      this.#behind.delete(name);
+      patched.readAfter = (patched.readAfter ?? new Set()).add(patches.length);
+    }
   }
 
   dropPreviews(): void {
-    for (const patched of this.byKey.values()) {
-      if (patched.previewed > 0) this.#writes.forget(patched.name);
-      patched.previewed = 0;
+    for (const name of this.#previewed.keys()) {
+      this.#writes.forget(name);
+      this.#behind.set(name, this.byKey.get(name) as PatchedKey);
     }
+    this.#previewed.clear();
+  }
+
+  /** Takes in that the commit has turned all patches into writes. */
+  clear(): void {
+    this.byKey.clear();
+    this.#behind.clear();
   }
 
   /** The value of a patched key's mutation. */
@@ -126,13 +152,6 @@ export class PatchBuffer {
   }
 }
 
-/** A stored value after some patches. @throws {TransactionError} if one is refused. */
-export async function patchedValue(
-  present: Uint8Array | undefined,
-  patches: readonly KeyPatch[],
-  checksBounds: boolean,
-): Promise<Uint8Array | undefined> {
-  let value = present;
-  for (const patch of patches) value = await patch.apply(value, checksBounds);
-  return value;
+function bytesOf({ encoded }: KeyPatch): number {
+  return encoded?.length ?? assumedPatchBytes;
 }

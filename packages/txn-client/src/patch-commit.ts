@@ -6,17 +6,22 @@ import type { CallTime } from './call-time.ts';
 import { liesIn } from './checked-reads.ts';
 import type { CommitBasis } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
-import { KeyLocker, type LockingTransaction } from './key-locker.ts';
-import { type PatchBuffer, type PatchedKey, patchedValue } from './patch-buffer.ts';
+import { KeyLocker, type LockingTransaction, type TakeValue } from './key-locker.ts';
+import type { PatchBuffer } from './patch-buffer.ts';
+import { type PatchedKey, patchedValue } from './patched-key.ts';
+import { readInParts } from './read-in-parts.ts';
 import { ReadSet } from './read-set.ts';
 import { type PlacedKey, routable } from './region-requests.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 import type { TransactionReads } from './transaction-reads.ts';
 import type { TransactionRun } from './transaction-run.ts';
+import type { BufferedWrite } from './write-buffer.ts';
 
 /** A claim that keeps a patched key for longer may be one whose transaction waits for a lock of this one. */
 const claimPatienceMs = 1_000;
+/** Patches may make large values small. Further values of locked keys are not kept, but read again if they have rows. */
+const maxKeptBytes = 16 * 1024 * 1024;
 
 /**
  * Prepares the patches of a transaction for its commit. The first row that fits counts.
@@ -40,7 +45,7 @@ export class PatchCommit {
   readonly schemaVersions = new Map<string, bigint>();
   readonly #run: TransactionRun;
   readonly #reads: TransactionReads<unknown>;
-  /** The values that the locked keys had. */
+  /** The values that the locked keys had, up to `maxKeptBytes`. */
   readonly #locked = new Map<string, BytePair | undefined>();
   /** Once the keys are locked: a timestamp after their newest commits, and the keys that the caller has written. */
   #applied: { readonly at: bigint; readonly written: ReadonlySet<string> } | undefined;
@@ -71,7 +76,7 @@ export class PatchCommit {
     const names = [...writes.byKey.keys()].filter((name) => this.seenAt(name) !== undefined).sort();
     const rows = names.flatMap((name) => writes.byKey.get(name) ?? []);
     if (rows[0] === undefined) return;
-    const { newest } = await this.#lock(rows, time);
+    const newest = await this.#lock(rows, () => undefined, time);
     if (newest > at) throw lostTo(rows[0].key, newest);
   }
 
@@ -113,9 +118,9 @@ export class PatchCommit {
   /** The put that has followed such patches conflicts with any later commit, so the snapshot has the value that they would have found. */
   async #checkOverwritten(time: CallTime): Promise<void> {
     const { overwritten } = this.buffer;
-    const keys = overwritten.map(({ key }) => key);
-    const pairs = await this.#reads.snapshotReader().getPairs(keys, () => time);
-    for (const [at, { patches }] of overwritten.entries()) await patchedValue(pairs[at]?.value, patches, true);
+    const reader = this.#reads.snapshotReader();
+    for await (const [patched, pair] of readInParts(overwritten, (keys) => reader.getPairs(keys, () => time)))
+      await patchedValue(pair?.value, patched, true);
     overwritten.length = 0;
   }
 
@@ -144,30 +149,41 @@ export class PatchCommit {
   async #applyUnderLocks(time: CallTime): Promise<void> {
     const { deps, locks, writes } = this.#run;
     const patched = [...this.buffer.byKey.keys()].sort().map((name) => this.buffer.byKey.get(name) as PatchedKey);
-    const { found, newest } = await this.#lock(patched, time);
+    // The writes change only once all keys are locked, since the commit may be tried again.
+    const made: Required<BufferedWrite>[] = [];
+    let [madeBytes, foundBytes] = [0, 0];
+    const apply: TakeValue = async (key, found) => {
+      const name = keyText(key);
+      const value = await this.#patched(found, name, time);
+      madeBytes += key.length + (value?.length ?? 0);
+      writes.checkRoom(made.push({ key, name, value }), madeBytes);
+      foundBytes += found?.length ?? 0;
+      if (found === undefined || foundBytes <= maxKeptBytes) this.#locked.set(name, found && { key, value: found });
+    };
+    const newest = await this.#lock(patched, apply, time);
     // The commit's own timestamp has to lie after the newest commits, one of which may be a tick ahead of the scheduler.
     const at = await time.timestamp(deps.timestamps);
     if (at < newest) throw lostTo((patched[0] as PatchedKey).key, newest);
-    const values: (Uint8Array | undefined)[] = [];
-    try {
-      for (const [place, { patches }] of patched.entries())
-        values.push(await patchedValue(found[place], patches, true));
-    } catch (refusal) {
-      await this.#throwIfLost(at, time);
-      throw refusal;
-    }
-    for (const [place, { key, name }] of patched.entries()) {
-      const value = found[place];
-      this.#locked.set(name, value && { key, value });
-      writes.set(key, values[place], name);
-    }
-    this.buffer.byKey.clear();
+    for (const { key, name, value } of made) writes.set(key, value, name);
+    this.buffer.clear();
     locks.isSealed = true;
     this.#applied = { at, written: new Set(locks.keys().map(keyText)) };
   }
 
-  /** The first key is waited for in line, which is fair. A line for all keys could close a circle with those who have some of the locks. */
-  async #lock(wanted: readonly { readonly key: Uint8Array }[], time: CallTime) {
+  async #patched(found: Uint8Array | undefined, name: string, time: CallTime): Promise<Uint8Array | undefined> {
+    try {
+      return await patchedValue(found, this.buffer.byKey.get(name) as PatchedKey, true);
+    } catch (refusal) {
+      await this.#throwIfLost(await time.timestamp(this.#run.deps.timestamps), time);
+      throw refusal;
+    }
+  }
+
+  /**
+   * Locks keys, and resolves with their newest commit. The first key is waited for in line, which is fair. A line for all keys could close a
+   * circle with those who have some of the locks.
+   */
+  async #lock(wanted: readonly { readonly key: Uint8Array }[], take: TakeValue, time: CallTime): Promise<bigint> {
     const run = this.#run;
     const { begin, deps, locks } = run;
     let newest = 0n;
@@ -187,8 +203,9 @@ export class PatchCommit {
     const locker = new KeyLocker(tx, false, time, deps);
     const [first, ...others] = wanted.map(({ key }) => key);
     try {
-      const found = await locker.lock([first as Uint8Array]);
-      return { found: others.length === 0 ? found : found.concat(await locker.lock(others)), newest };
+      await locker.lockEach([first as Uint8Array], take);
+      if (others.length > 0) await locker.lockEach(others, take);
+      return newest;
     } catch (cause) {
       // A closure's transaction is rolled back after any failure, so no prewrite can follow a lock whose answer was lost.
       throw begin.call === undefined ? locker.explain(cause, first) : time.explain(cause);

@@ -1,7 +1,8 @@
 import type { CloseOptions } from '@flotilla/runtime';
 import type { LockOptions } from './begin-options.ts';
 import type { DataInput } from './data-codec.ts';
-import type { KeyPatch, KeysOrRange } from './patch-buffer.ts';
+import type { KeysOrRange } from './patch-buffer.ts';
+import type { KeyPatch } from './patched-key.ts';
 import type { ReadView, ViewReader } from './read-view.ts';
 
 /** The calls of a transaction between its begin and its end. */
@@ -27,8 +28,8 @@ export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPage' | 'r
 export interface EntryAccess {
   /** A promise while values that were written before are still being checked. The reader shows the patches of the keys that are named, or lie in the range, and so reads those keys. */
   readonly reader: (of?: KeysOrRange) => PairReader | Promise<PairReader>;
-  /** `name` is the key's `keyText`, if the caller has that. */
-  write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined, name?: string): void;
+  /** `name` is the key's `keyText`, if the caller has that. `early` is as large as a promised value, and counts in its place meanwhile. */
+  write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined, name?: string, early?: Uint8Array): void;
   patch?(key: Uint8Array, patch: KeyPatch): void;
   lock(key: Uint8Array, options: LockOptions): Promise<Uint8Array | undefined>;
   /** Where this is missing, `lock` is called for each key. */

@@ -187,6 +187,7 @@ export class TransactionEnd {
     const run = this.#run;
     const { deps, locks, writes } = run;
     const rows = this.#rows;
+    if (run.patches.followWrite()) await run.patches.applyToWrites();
     if (!run.patches.isEmpty) {
       this.#patches ??= new PatchCommit(run, this.#reads);
       await this.#patches.prepare(time);

@@ -11,7 +11,8 @@ import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts'
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import { LockingReads } from './locking-reads.ts';
 import { optionCheck } from './option-check.ts';
-import type { KeyPatch, KeysOrRange } from './patch-buffer.ts';
+import type { KeysOrRange } from './patch-buffer.ts';
+import type { KeyPatch } from './patched-key.ts';
 import { ownScanOptions, type Pair, type ScanOptions } from './read-view.ts';
 import type { EntryAccess, PairReader, Transaction } from './transaction-calls.ts';
 import { TransactionEnd } from './transaction-end.ts';
@@ -19,7 +20,7 @@ import { TransactionError } from './transaction-error.ts';
 import { TransactionReads } from './transaction-reads.ts';
 import { type Beginning, TransactionRun } from './transaction-run.ts';
 import { hasEnded } from './transaction-state.ts';
-import { checkKeySize } from './write-buffer.ts';
+import { checkKeySize, WriteBuffer } from './write-buffer.ts';
 
 const expiryAdvice = 'Only the keys of a collection expire; write tx.in(collection).put.';
 const checkOptionsOf = {
@@ -45,6 +46,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #locking: LockingReads | undefined;
   #entries: EntryAccess | undefined;
   #choice: ReadRange | undefined;
+  /** Counts the writes that wait for their turn, so that those cannot pile up beyond the limits. */
+  #waiting: WriteBuffer | undefined;
   #hasPatches = false;
 
   constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, deps: ClientDependencies) {
@@ -100,7 +103,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#entries ??= {
       reader: (of) => this.#readerOf(of),
       patch: (key, patch) => this.#patch(key, patch),
-      write: (key, value, name) => this.#writeInTurn(key, value, name),
+      write: (key, value, name, early) => this.#writeInTurn(key, value, name, early),
       lock: (key, options) => this.#lockEntries([key], options).then(([value]) => value),
       lockMany: (keys, options) => this.#lockEntries(keys, options),
     };
@@ -249,9 +252,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     if (this.#hasPatches) this.#run.patches.noteWritten(key);
   }
 
-  /** A key that the transaction has put or deleted is patched at once. */
   #patch(key: Uint8Array, patch: KeyPatch): void {
-    const { deps, open, patches, writes } = this.#run;
+    const { deps, open, patches } = this.#run;
     this.#run.useToWrite();
     checkKeySize(key, deps.config);
     open.noteWrite();
@@ -259,43 +261,54 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const name = keyText(key);
     const add = (): void => {
       patches.add(key, name, patch);
-      this.#reads.notePatched(key, name);
+      if (!patches.isWritten(name)) this.#reads.notePatched(key, name);
     };
-    if (open.writing === undefined && !patches.isWritten(name)) add();
-    else {
-      open.writeInTurn(async () => {
-        if (patches.isWritten(name)) writes.set(key, await patch.apply(writes.byKey.get(name)?.value, true), name);
-        else add();
-      });
-    }
+    if (open.writing === undefined) add();
+    else open.writeInTurn(async () => add());
   }
 
   /** The reader of entries, once the earlier writes are in place and the patched keys among `of` have their previews. */
   #readerOf(of: KeysOrRange | undefined): PairReader | Promise<PairReader> {
     const { open, patches } = this.#run;
     if (this.#hasPatches && of !== undefined) {
-      const preview = async (): Promise<void> => {
-        const due = patches.withoutPreview(of);
-        const pairs = due.length === 0 ? [] : await this.#reads.view().readPairs(due.map(({ key }) => key));
-        for (const [at, patched] of due.entries()) await patches.preview(patched, pairs[at]?.value);
-      };
-      if (open.writing !== undefined || patches.withoutPreview(of).length > 0) {
+      if (open.writing !== undefined || patches.behind(of).length > 0) {
         this.#run.checkActive();
-        open.writeInTurn(preview);
+        open.writeInTurn(() => patches.catchUp(of, (keys) => this.#reads.view().readPairs(keys)));
       }
     }
     return open.writing?.then(() => this.#reads.view()) ?? this.#reads.view();
   }
 
-  /** Keeps the order of writes while a value is still being checked. A refusal reaches the next read, and the commit. */
-  #writeInTurn(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined, name?: string): void {
-    if (this.#run.open.writing === undefined && !types.isPromise(value)) {
+  /**
+   * Keeps the order of writes while a value is still being checked, or a key's earlier write is still to be patched. A refusal reaches the next
+   * read, and the commit. `early` is as large as the value that is promised.
+   */
+  #writeInTurn(
+    key: Uint8Array,
+    value: Uint8Array | Promise<Uint8Array> | undefined,
+    name?: string,
+    early?: Uint8Array,
+  ): void {
+    const { deps, open, patches } = this.#run;
+    if (open.writing === undefined && !types.isPromise(value) && !patches.followWrite(key)) {
       this.#writeStored(key, value, name);
       return;
     }
     this.#run.useToWrite();
-    this.#run.open.noteWrite();
-    this.#run.open.writing = Promise.all([this.#run.open.writing, value]).then(([, bytes]) => this.#set(key, bytes));
-    this.#run.open.writing.catch(() => {});
+    open.noteWrite();
+    this.#waiting ??= new WriteBuffer(deps.config);
+    const waiting = this.#waiting;
+    const count = (bytes: Uint8Array | undefined): Uint8Array | undefined => {
+      waiting.set(key, bytes);
+      return bytes;
+    };
+    if (early !== undefined) count(early);
+    const counted = types.isPromise(value) ? value.then(count) : count(value);
+    open.writing = Promise.all([open.writing, counted]).then(async ([, bytes]) => {
+      if (patches.followWrite(key)) await patches.applyToWrites(key);
+      waiting.forget(keyText(key));
+      this.#set(key, bytes);
+    });
+    open.writing.catch(() => {});
   }
 }

@@ -1,6 +1,7 @@
 import { types } from 'node:util';
-import type { BytePair, EntryAccess } from '@flotilla/txn-client';
-import { TransactionError } from '@flotilla/txn-client';
+import type { BytePair, EntryAccess, TransactionConfig } from '@flotilla/txn-client';
+import { TransactionError, WriteBuffer } from '@flotilla/txn-client';
+import { readInParts } from '@flotilla/txn-client/internal';
 import { checkOptions, invalid, shown, shownKind } from '../call-options.ts';
 import type { BatchWrite } from './batch-write.ts';
 import type { CollectionShape } from './collection-shape.ts';
@@ -22,24 +23,32 @@ const fieldsOf = {
   delete: { type: true, key: true, ifVersion: true },
 } as const;
 
-/** Checks and copies a batch at once. An error names the position of its write. */
+/** Checks and copies a batch at once, and no further than a transaction's limits allow. An error names the position of its write. */
 export function storedWrites<Value, Key>(
   shape: CollectionShape<Value, Key>,
   writes: readonly BatchWrite<unknown, Key>[],
+  limits: TransactionConfig,
 ): Promise<StoredWrite[]> {
   if (!Array.isArray(writes)) throw invalid(`batch: expected an array of writes, got ${shownKind(writes)}`);
+  const counted = new WriteBuffer(limits);
+  const count = (one: StoredWrite): StoredWrite => {
+    counted.set(one.key, one.value);
+    return one;
+  };
+  const stored: (StoredWrite | Promise<StoredWrite>)[] = [];
   let isLate = false;
-  const stored = Array.from(writes, (write, at) => {
+  for (let at = 0; at < writes.length; at += 1) {
     try {
-      const one = storedWrite(shape, write);
-      if (!types.isPromise(one)) return one;
-      isLate = true;
-      return one.catch((error: TransactionError) => refusalAt(at, error));
+      const one = storedWrite(shape, writes[at] as BatchWrite<unknown, Key>);
+      isLate ||= types.isPromise(one);
+      stored.push(types.isPromise(one) ? one.then(count).catch((error) => refusalAt(at, error)) : count(one));
     } catch (error) {
-      isLate = true;
-      return refusalAt(at, error as TransactionError);
+      return Promise.all([
+        ...stored.filter(types.isPromise),
+        refusalAt(at, error as TransactionError),
+      ]) as Promise<never>;
     }
-  });
+  }
   return isLate ? Promise.all(stored) : Promise.resolve(stored as StoredWrite[]);
 }
 
@@ -63,7 +72,9 @@ function storedWrite<Value, Key>(
   return types.isPromise(value) ? value.then(withValue) : withValue(value);
 }
 
-function refusalAt(at: number, { cause, issues, message }: TransactionError): Promise<never> {
+function refusalAt(at: number, error: TransactionError): Promise<never> {
+  const { cause, code, issues, message } = error;
+  if (code === 'transactionTooLarge') return Promise.reject(error);
   return Promise.reject(new TransactionError('invalidArgument', `batch[${at}]: ${message}`, { cause, issues }));
 }
 
@@ -74,8 +85,11 @@ export async function applyBatch<Value, Key>(
   writes: readonly StoredWrite[],
 ): Promise<void> {
   const conditions = writes.filter(({ ifVersion }) => ifVersion !== undefined);
-  const found = conditions.length === 0 ? [] : await (await tx.reader()).readPairs(conditions.map(({ key }) => key));
-  for (const [at, { ifVersion = null, key }] of conditions.entries()) checkCondition(shape, key, ifVersion, found[at]);
+  if (conditions.length > 0) {
+    const reader = await tx.reader();
+    for await (const [{ ifVersion = null, key }, pair] of readInParts(conditions, (keys) => reader.readPairs(keys)))
+      checkCondition(shape, key, ifVersion, pair);
+  }
   for (const { keepsExpiry, key, value } of writes) {
     if (keepsExpiry && value !== undefined) writeKeepingExpiry(tx, key, value);
     else tx.write(key, value);
@@ -99,5 +113,5 @@ export function writeKeepingExpiry(tx: EntryAccess, key: Uint8Array, value: Uint
   const kept = Promise.all([value, read()]).then(([bytes, [present]]) => keepingExpiry(bytes, present));
   // A transaction that has ended refuses the write, and nobody waits for its value.
   kept.catch(() => {});
-  tx.write(key, kept);
+  tx.write(key, kept, undefined, types.isPromise(value) ? undefined : value);
 }

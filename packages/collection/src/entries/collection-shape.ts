@@ -110,6 +110,8 @@ export class CollectionShape<Value, Key> {
   readonly hasPlainNumbers: boolean;
   /** Who can apply a patch. A leader runs neither schemas nor codecs, and text or bytes have no fields. */
   readonly patchedBy: 'leader' | 'client' | undefined;
+  /** The options that decide how values are checked and stored. */
+  readonly valueRules: readonly unknown[];
   readonly #prefix: Uint8Array;
   readonly #keys: (typeof keyCodecs)[keyof typeof keyCodecs];
   readonly #values: ContentCodec;
@@ -150,6 +152,7 @@ export class CollectionShape<Value, Key> {
     this.keyKind = keys;
     this.hasOwnCodec = typeof values !== 'string' && !isSchema(values);
     this.hasJsonValues = values === 'json' || isSchema(values);
+    this.valueRules = [values, schema, updateSchema];
     this.#prefix = collectionPrefix(name);
     this.#keys = keyCodecs[keys];
     this.#values = contentCodecOf(values);

@@ -11,6 +11,7 @@ import {
   type StoredIndex,
 } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown } from '../call-options.ts';
+import { checkPathLength } from '../path-length.ts';
 import { textOfField } from './field-text.ts';
 import type { IndexFieldInfo, IndexInfo } from './index-calls.ts';
 
@@ -116,6 +117,7 @@ function namesOf(kind: FieldKind): (keyof FieldKind)[] {
 
 function fieldsIn(on: unknown): Field[] {
   const given: unknown[] = Array.isArray(on) ? [...on] : [on];
+  for (const field of given) checkPathLength('on', field);
   const isField = (field: unknown) => isPath(field) || isPlainObject(field);
   if (given.length === 0 || given.length > catalogLimits.fields || !given.every(isField)) {
     const wanted = `${pathExample}, an object with such a path, or an array of 1 to ${catalogLimits.fields} of these`;
@@ -130,6 +132,7 @@ function fieldsIn(on: unknown): Field[] {
 function fieldIn(field: { readonly [Name in keyof typeof fieldOptions]?: unknown }): Field {
   checkOptions('on', field, fieldOptions);
   const { path } = field;
+  checkPathLength('on', path);
   if (!isPath(path)) throw invalid(`on: expected ${pathExample} as the path of a field, got ${shown(path)}`);
   const kind = { ...plainField };
   for (const name of kindNames) {
@@ -154,6 +157,7 @@ function conditionsIn(where: unknown): FieldCondition[] {
 }
 
 function conditionIn(path: string, field: unknown): FieldCondition {
+  checkPathLength('where', path);
   if (!isPath(path)) throw invalid(`where: expected ${pathExample}, got ${shown(path)}`);
   if (field !== null && !isIndexPart(field)) {
     const wanted = 'null, a string, a number, a bigint, a boolean, bytes or a Date';

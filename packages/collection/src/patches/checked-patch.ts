@@ -2,6 +2,7 @@
 import { isPlainObject } from '@flotilla/runtime/internal';
 import { isPatchPath, type Patch, type Sum } from '@flotilla/txn-format/internal';
 import { checkOptions, invalid, shown, shownKind } from '../call-options.ts';
+import { checkPathLength } from '../path-length.ts';
 
 type Amount = number | bigint;
 
@@ -76,6 +77,7 @@ function checkedAmount(place: string, given: unknown): Amount {
 
 function checkPath(name: string, path: unknown): void {
   if (isPatchPath(path)) return;
+  checkPathLength(name, path);
   throw invalid(`${name}: expected a path such as 'cents' or 'last.by', without __proto__; got ${shown(path)}`);
 }
 

@@ -1,3 +1,4 @@
+import type { TransactionError } from '@flotilla/txn-client';
 import type { KeyPatch } from '@flotilla/txn-client/internal';
 import { applyPatch, type Patch, type PatchRefusal, patchStored, type SentPatch } from '@flotilla/txn-format/internal';
 import { invalid, shown } from '../call-options.ts';
@@ -18,18 +19,90 @@ export function entryPatch<Value, Key>(
     throw invalid('patch: values of text or bytes have no fields; increment adds to a number in them');
   const patch = checkedPatch(given);
   const expiry = expiryOfWrite('increment', options);
-  const errorOf = (refusal: PatchRefusal) => refusalError('patch', shape.describe(key), refusal);
-  if (shape.patchedBy === 'client') return { encoded: undefined, apply: applying(shape, key, patch, expiry), errorOf };
+  if (shape.patchedBy === 'client') return new CheckedPatch(shape, key, patch, expiry);
+  checkDepths(shape, patch);
   checkBigints(shape, patch);
   const { initial, remove, set, sums } = patch;
   const sent: SentPatch = { amounts: sums, set, remove, initial, ...(!expiry.keeps && { replacesExpiry: true }) };
-  const encoded = withExpiry(shape.uncheckedContent(sent), expiry);
-  const apply: KeyPatch['apply'] = (present, checksBounds) => {
-    const { refusal, value } = patchStored(present, encoded, checksBounds);
-    if (refusal !== undefined) throw errorOf(refusal);
+  return new EncodedPatch(shape, key, withExpiry(shape.uncheckedContent(sent), expiry));
+}
+
+/** What a patch needs of its collection. */
+type Shape = Pick<CollectionShape<unknown, unknown>, 'decode' | 'describe' | 'revisedContent' | 'valueRules'>;
+
+abstract class EntryPatch {
+  protected readonly shape: Shape;
+  protected readonly key: Uint8Array;
+
+  constructor(shape: Shape, key: Uint8Array) {
+    this.shape = shape;
+    this.key = key;
+  }
+
+  isLike(later: KeyPatch): boolean {
+    if (!(later instanceof EntryPatch) || later.constructor !== this.constructor) return false;
+    return this.shape.valueRules.every((rule, at) => rule === later.shape.valueRules[at]);
+  }
+
+  errorOf(refusal: PatchRefusal): TransactionError {
+    return refusalError('patch', this.shape.describe(this.key), refusal);
+  }
+}
+
+/** A patch that a leader can apply. The client applies it by the same function. */
+class EncodedPatch extends EntryPatch implements KeyPatch {
+  readonly encoded: Uint8Array;
+
+  constructor(shape: Shape, key: Uint8Array, encoded: Uint8Array) {
+    super(shape, key);
+    this.encoded = encoded;
+  }
+
+  apply(present: Uint8Array | undefined, checksBounds: boolean, later: readonly EncodedPatch[] = []): Uint8Array {
+    const others = later.map(({ encoded }) => encoded);
+    const { refusal, value } = patchStored(present, this.encoded, checksBounds, others);
+    if (refusal !== undefined) throw this.errorOf(refusal);
     return value;
-  };
-  return { encoded, apply, errorOf };
+  }
+}
+
+/** A patch that is applied to the decoded value, and whose result the collection checks and encodes. */
+class CheckedPatch extends EntryPatch implements KeyPatch {
+  readonly encoded = undefined;
+  readonly #patch: unknown;
+  readonly #expiry: WriteExpiry;
+
+  constructor(shape: Shape, key: Uint8Array, patch: Patch, expiry: WriteExpiry) {
+    super(shape, key);
+    this.#patch = copyOf(patch);
+    this.#expiry = expiry;
+  }
+
+  async apply(
+    present: Uint8Array | undefined,
+    checksBounds: boolean,
+    later: readonly CheckedPatch[] = [],
+  ): Promise<Uint8Array> {
+    const { key, shape } = this;
+    const all = [this, ...later];
+    const patched = (before: unknown): unknown =>
+      all.reduce((earlier, one) => {
+        const { refusal, value } = applyPatch(earlier, copyOf(one.#patch) as Patch, checksBounds);
+        if (refusal !== undefined) throw this.errorOf(refusal);
+        return value;
+      }, before);
+    const value = patched(present && shape.decode(key, present));
+    const content = await shape.revisedContent(value, { call: 'patch', key, stored: present, repeat: patched });
+    return withExpiry(content, (all.findLast((one) => !one.#expiry.keeps) ?? this).#expiry, present);
+  }
+}
+
+/** A field lies as much deeper in the value as its path is long. In the patch, whose own depth is checked, it lies two levels deep. */
+function checkDepths<Value, Key>(shape: CollectionShape<Value, Key>, { set = {} }: Patch): void {
+  for (const [path, field] of Object.entries(set)) {
+    const names = typeof field === 'object' && field !== null ? path.split('.') : [];
+    if (names.length > 2) shape.uncheckedContent(names.reduceRight((inner, name) => ({ [name]: inner }), field));
+  }
 }
 
 /** Refuses a bigint that the collection's format lacks, by the place that it has in the caller's patch. */
@@ -45,24 +118,4 @@ function checkBigints<Value, Key>(shape: CollectionShape<Value, Key>, { sums }: 
       throw invalid(`${place}: a bigint cannot be stored as JSON; open the collection with values: 'structured'`);
     }
   }
-}
-
-/** Applies a patch to the decoded value, and has the collection check and encode the result. */
-function applying<Value, Key>(
-  shape: CollectionShape<Value, Key>,
-  key: Uint8Array,
-  given: Patch,
-  expiry: WriteExpiry,
-): KeyPatch['apply'] {
-  const patch = copyOf(given);
-  return async (present, checksBounds) => {
-    const patched = (before: unknown): unknown => {
-      const { refusal, value } = applyPatch(before, copyOf(patch) as Patch, checksBounds);
-      if (refusal !== undefined) throw refusalError('patch', shape.describe(key), refusal);
-      return value;
-    };
-    const value = patched(present && shape.decode(key, present));
-    const content = await shape.revisedContent(value, { call: 'patch', key, stored: present, repeat: patched });
-    return withExpiry(content, expiry, present);
-  };
 }

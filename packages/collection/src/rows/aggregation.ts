@@ -12,6 +12,7 @@ import {
 } from '@flotilla/txn-format/internal';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
+import { checkPathLength } from '../path-length.ts';
 import { conditionIn, type ValueShape, whereOption } from './where.ts';
 
 type TotalName = (typeof totalNames)[number];
@@ -83,6 +84,7 @@ export class Aggregation {
 
 function pathIn(given: unknown, option: string): string {
   if (isFieldPath(given)) return given;
+  checkPathLength(option, given);
   throw invalid(`${option}: expected a path such as 'cents' or 'price.net', got ${shown(given)}`);
 }
 
@@ -97,6 +99,7 @@ function groupingIn(shape: Shape, given: unknown): Grouping {
 
 function sourceIn(shape: Shape, given: unknown): Grouping['of'] {
   if (isFieldPath(given)) return given;
+  checkPathLength('groupBy', given);
   const { keyPart, ...others } = isPlainObject(given) ? given : { keyPart: undefined };
   if (!Number.isSafeInteger(keyPart) || (keyPart as number) < 0 || Object.keys(others).length > 0) {
     const wanted = 'a path, { keyPart } with a position from 0, { day, timeZone } or { month, timeZone }';

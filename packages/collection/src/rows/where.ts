@@ -16,6 +16,7 @@ import {
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { kindOf } from '../entries/part-bounds.ts';
+import { checkPathLength } from '../path-length.ts';
 import { isOperator, type Operator } from './operators.ts';
 
 /** What a condition needs to know of its collection. */
@@ -73,6 +74,7 @@ class WhereReader {
       throw invalid(`where: expected an object of paths and values, or an operator; got ${shown(given)}`);
     this.#budget.take(depth);
     const of = Object.keys(given).map((path) => {
+      checkPathLength('where', path);
       if (path === '' || !isFieldPath(path))
         throw invalid(`where: expected a path such as 'status' or 'profile.joined', got ${shown(path)}`);
       return this.#test(given[path], path, `where: ${shown(path)}`, depth + 1);
@@ -111,6 +113,7 @@ class WhereReader {
         return { op, path, fields: Array.from(operand, (one) => this.#field(one, `${place}: oneOf`)) };
       case 'startsWith':
         if (typeof operand !== 'string') throw refusal('a string');
+        this.#budget.takeField(operand);
         return { op, path, field: operand };
       default: {
         const field = this.#field(operand, `${place}: ${op}`);
@@ -121,11 +124,12 @@ class WhereReader {
   }
 
   #field(given: unknown, place: string): RowField {
-    if (given === null) return null;
-    if (!isIndexPart(given)) {
+    if (given !== null && !isIndexPart(given)) {
       const wanted = 'null, a string, a number, a bigint, a boolean, bytes or a Date';
       throw invalid(`${place}: expected ${wanted}; got ${shown(given)}${hintFor(given)}`);
     }
+    this.#budget.takeField(given);
+    if (given === null) return null;
     if (!this.#shape.hasJsonValues || (typeof given !== 'object' && typeof given !== 'bigint')) return given;
     const advice = 'give a number or a string, as the field is stored';
     throw invalid(`${place}: the values are JSON, so no field is ${kindOf(given)}; ${advice}`);

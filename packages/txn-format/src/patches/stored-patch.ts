@@ -29,28 +29,43 @@ export function isUnknownForm(refusal: PatchRefusal | undefined): boolean {
   return refusal !== undefined && refusal.reason === malformed.refusal?.reason;
 }
 
-/** The value that a patch makes of a stored value, which is `undefined` for an absent entry. A time to live is yet to become an expiry. */
-export function patchStored(live: Uint8Array | undefined, sent: Uint8Array, checksBounds = true): Patched<Uint8Array> {
-  const isWide = isStructured(sent, contentStartOf(sent));
-  const patch = received(decoded(sent, JSON.parse)?.value);
-  if (!isWellFormed(patch, isWide)) return malformed;
+/**
+ * The value that a patch, and `later` ones of its format, make of a stored value, which is `undefined` for an absent entry. A time to live is
+ * yet to become an expiry.
+ */
+export function patchStored(
+  live: Uint8Array | undefined,
+  first: Uint8Array,
+  checksBounds = true,
+  later: readonly Uint8Array[] = [],
+): Patched<Uint8Array> {
+  const isWide = isStructured(first, contentStartOf(first));
   if (live !== undefined && !isWide && isStructured(live, contentStartOf(live)))
     return refused("the stored value is no JSON; open the collection with values: 'structured'");
   const present = live && decoded(live, parseKeepingNumbers);
   if (live !== undefined && present === undefined) return refused('the stored value is neither JSON nor structured');
-  const outcome = applyPatch(present?.value, patch, checksBounds);
-  if (outcome.refusal !== undefined) return outcome;
+  let patched = present?.value;
+  /** The value or the patch whose expiry the result has. */
+  let header = live ?? first;
+  for (const sent of [first, ...later]) {
+    const patch = received(decoded(sent, JSON.parse)?.value);
+    if (!isWellFormed(patch, isWide)) return malformed;
+    const outcome = applyPatch(patched, patch, checksBounds);
+    if (outcome.refusal !== undefined) return outcome;
+    patched = outcome.value;
+    if (patch.replacesExpiry) header = sent;
+  }
   const wasJson = live !== undefined && !isStructured(live, contentStartOf(live));
   let content: string | Uint8Array;
   try {
     const rounded: NumberText[] = [];
-    const result = isWide && wasJson ? withNumbers(outcome.value, rounded) : outcome.value;
+    const result = isWide && wasJson ? withNumbers(patched, rounded) : patched;
     if (rounded[0] !== undefined) return refused(roundingReason(rounded[0]));
     content = isWide ? structuredContent(result) : JSON.stringify(result);
   } catch {
     return refused('the value is nested too deeply, or too large');
   }
-  const value = withContent(live === undefined || patch.replacesExpiry ? sent : live, content);
+  const value = withContent(header, content);
   const bytes = value.length - contentStartOf(value);
   return bytes > maxContentBytes ? refused(`value: ${bytes} bytes, the limit is ${maxContentBytes}`) : { value };
 }

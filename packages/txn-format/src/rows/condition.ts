@@ -1,4 +1,5 @@
 // A condition on the value of an entry, as data. It travels as the JSON of these objects, with fields as `row-work.ts` writes them.
+import { types } from 'node:util';
 import type { IndexPart, RowField } from '../indexes/index-field.ts';
 import { also, list, valid } from '../record-rules.ts';
 import { decodedJson, encodedJson, fieldAsJson, fieldRule, pathRule, RowWorkError, rowWorkLimits } from './row-work.ts';
@@ -17,9 +18,13 @@ const partRule = also(fieldRule, (field) => field !== null);
 const stringRule = also(fieldRule, (field) => typeof field === 'string');
 const arrayRule = valid(Array.isArray);
 
-/** Counts the operators of one condition while it is walked, so that a walk ends as soon as it breaks a limit. */
+/** The least bytes that a field takes beside its text, as in `["null",""]`. */
+const bytesPerField = 11;
+
+/** Counts the operators and fields of one condition while it is walked, so that a walk ends as soon as it breaks a limit. */
 export class ConditionBudget {
   #operators = 0;
+  #bytes = 0;
 
   /** Takes an operator that lies inside `depth` others. @throws {RowWorkError} */
   take(depth: number): void {
@@ -28,6 +33,13 @@ export class ConditionBudget {
       throw new RowWorkError(`where: is nested more than ${rowWorkLimits.depth} levels deep`);
     if (this.#operators > rowWorkLimits.operators)
       throw new RowWorkError(`where: has more than ${rowWorkLimits.operators} operators; oneOf takes many values`);
+  }
+
+  /** Takes a field that an operator compares with. Only the encoded condition tells the exact size. @throws {RowWorkError} */
+  takeField(field: RowField): void {
+    this.#bytes += bytesPerField + (typeof field === 'string' || types.isUint8Array(field) ? field.length : 0);
+    if (this.#bytes > rowWorkLimits.conditionBytes)
+      throw new RowWorkError(`where: at least ${this.#bytes} bytes, the limit is ${rowWorkLimits.conditionBytes}`);
   }
 }
 
