@@ -2,6 +2,7 @@ import { invalid, shown } from '@flotilla/collection';
 import { TransactionError } from '@flotilla/txn-client';
 import { physicalMsIn } from '@flotilla/txn-format/internal';
 import type { CheckedJob } from './checked-job.ts';
+import type { JobBytes } from './job-bytes.ts';
 import { type FoundHeld, findJobs } from './job-finder.ts';
 import { jobsToChange, removeJob, removeJobs, rewritePickup } from './job-removal.ts';
 import type { QueueEdit } from './queue-edit.ts';
@@ -20,14 +21,22 @@ interface ReadyAddition extends Addition {
   readonly wait: Wait;
 }
 
+/** The error for more jobs than a transaction can number. */
+export function tooManyJobs(): TransactionError {
+  return invalid(`a transaction adds at most ${limits.maxTransactionJobs} jobs`);
+}
+
 /** The jobs that one transaction adds to one queue, and removes from it. The changes are written just before the commit, as if one after the other. */
 export class JobAdditions {
   readonly #edit: QueueEdit;
+  readonly #bytes: JobBytes | undefined;
   #additions: Addition[] = [];
   /** For each id, the number of additions that came before its last removal. */
   readonly #removals = new Map<string, number>();
 
-  constructor(edit: QueueEdit) {
+  /** `bytes` is left out where the jobs are counted already. */
+  constructor(edit: QueueEdit, bytes?: JobBytes) {
+    this.#bytes = bytes;
     this.#edit = edit;
   }
 
@@ -35,10 +44,9 @@ export class JobAdditions {
   add(job: CheckedJob): string {
     this.#edit.finishWith(this.#write);
     const number = this.#edit.nextNumber();
-    if (number >= limits.maxTransactionJobs)
-      throw invalid(`a transaction adds at most ${limits.maxTransactionJobs} jobs`);
+    if (number >= limits.maxTransactionJobs) throw tooManyJobs();
     const id = job.id ?? positionOf(this.#edit.start, number);
-    this.#additions.push({ job, id, number });
+    this.#additions.push({ job: this.#bytes?.count(job) ?? job, id, number });
     return id;
   }
 

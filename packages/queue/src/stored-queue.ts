@@ -15,7 +15,8 @@ import { type CallPlans, observeAs, observeMethods, subjectOf, WaitQueue } from 
 import { AddBatcher } from './add-batcher.ts';
 import { type CheckedJob, checkedId, checkedJob, jobOptions } from './checked-job.ts';
 import { checkedTimes } from './cron-times.ts';
-import { JobAdditions } from './job-additions.ts';
+import { JobAdditions, tooManyJobs } from './job-additions.ts';
+import { JobBytes } from './job-bytes.ts';
 import { JobReader } from './job-reader.ts';
 import { removeJobs } from './job-removal.ts';
 import { awaitDrained, awaitEnd } from './job-waits.ts';
@@ -46,6 +47,7 @@ import type {
 import { clearByPrefix } from './queue-clear.ts';
 import { countJobs, surveyJobs } from './queue-counts.ts';
 import { QueueEdit } from './queue-edit.ts';
+import { limits } from './queue-limits.ts';
 import { type QueueDependencies, type QueueOptions, QueueStore } from './queue-store.ts';
 import { deleteSchedule, readSchedules, writeSchedule } from './schedule-records.ts';
 import { workSettingsOf } from './work-settings.ts';
@@ -66,6 +68,7 @@ export class StoredQueue<Value> implements Queue<Value> {
   readonly #activity: QueueActivity;
   readonly #batcher: AddBatcher;
   readonly #home: Home;
+  readonly #config: QueueDependencies['config'];
 
   static {
     refuseInClosures(StoredQueue.prototype, (queue) => queue.#home, {
@@ -86,6 +89,7 @@ export class StoredQueue<Value> implements Queue<Value> {
     this.#reader = new JobReader(this.#store);
     this.#activity = deps.activity;
     this.#home = deps.home;
+    this.#config = deps.config;
     this.#batcher = new AddBatcher({
       addAll: (jobs) => this.#addAll(jobs),
       clock: deps.runtime.clock,
@@ -110,21 +114,28 @@ export class StoredQueue<Value> implements Queue<Value> {
   async addMany(jobs: readonly NewJob<Value>[], options?: Options): Promise<string[]> {
     checkOptions('addMany', options, callOptions);
     if (!Array.isArray(jobs)) throw invalid(`addMany: expected an array of jobs, got ${typeof jobs}`);
-    const check = async (job: NewJob<Value>, at: number): Promise<CheckedJob> => {
+    if (jobs.length > limits.maxTransactionJobs) throw tooManyJobs();
+    const bytes = new JobBytes(this.#config);
+    const checked: CheckedJob[] = [];
+    const refuse = (error: unknown, at: number): never => {
+      if (error instanceof TransactionError) error.message = `jobs[${at}]: ${error.message}`;
+      throw error;
+    };
+    for (const [at, job] of jobs.entries()) {
       try {
         if (typeof job !== 'object' || job === null || !('value' in job)) {
           throw invalid('expected { value, delayMs, id }, and got a job without value');
         }
         checkOptions('job', job, known.newJob);
-        const checked = checkedJob(this.#store.shape, job.value, job);
-        await checked.content;
-        return checked;
+        checked.push(bytes.count(checkedJob(this.#store.shape, job.value, job)));
       } catch (error) {
-        if (error instanceof TransactionError) error.message = `jobs[${at}]: ${error.message}`;
-        throw error;
+        refuse(error, at);
       }
-    };
-    return this.#addAll(await Promise.all(Array.from(jobs, check)), options);
+    }
+    await Promise.all(
+      checked.map(({ content }, at) => types.isPromise(content) && content.catch((error) => refuse(error, at))),
+    );
+    return this.#addAll(checked, options);
   }
 
   work(handler: (job: RunningJob<Value>) => unknown, options?: WorkOptions<Value>): QueueWorker {
@@ -215,7 +226,8 @@ export class StoredQueue<Value> implements Queue<Value> {
     // This refuses a queue of another database, which may have the same name as one of the transaction's.
     tx.in(this.#store.records);
     const byName = joined.get(tx) ?? new Map<string, JobAdditions>();
-    const additions = byName.get(this.name) ?? new JobAdditions(new QueueEdit(this.#store, tx));
+    const additions =
+      byName.get(this.name) ?? new JobAdditions(new QueueEdit(this.#store, tx), new JobBytes(this.#config));
     joined.set(tx, byName.set(this.name, additions));
     return {
       add: (value, options) =>

@@ -171,6 +171,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
       closeWaits: transactions.closeWaits,
       isOfDeadProcess: transactions.deps.isOfDeadProcess,
       timeoutMs: transactions.deps.config.timeoutMs,
+      config: transactions.deps.config,
       collection: this.collection,
       leaderTimestamps: transactions.deps.leaderTimestamps,
       timestamps: transactions.deps.timestamps,

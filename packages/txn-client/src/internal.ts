@@ -24,3 +24,4 @@ export { readInParts } from './read-in-parts.ts';
 export { hasFeature } from './required-feature.ts';
 export { withinRowLimits } from './store-passes.ts';
 export { prepareCollection } from './version-collector.ts';
+export { tooManyWrites } from './write-buffer.ts';

@@ -74,16 +74,31 @@ test('only the rows that a transaction writes count, each once', async () => {
   await cluster.run(docsOf(db).batch([{ type: 'put', key: 'new', value: { words } }]));
 });
 
-test('a batch is refused before all its values are encoded', async () => {
-  await using cluster = await TestCluster.start(1);
-  const db = cluster.createTransactionClient('client', { config: { maxTransactionBytes: 10_000 } });
-  const encode = vi.fn(() => 'x'.repeat(1_000));
-  const values = db.collection('values', { values: { encode, decode: () => 0 } });
-  const batch = (keyOf: (at: number) => string) =>
-    cluster.run(values.batch(numbers(100).map((at) => ({ type: 'put', key: keyOf(at), value: 0 }))));
-  await expect(batch(String)).rejects.toMatchObject(tooLarge);
-  expect(encode).toHaveBeenCalledTimes(10);
-});
+const codecOf = () => ({ encode: vi.fn(() => 'x'.repeat(1_000)), decode: () => 0 });
+const hundredValues: Record<string, (db: Client, values: ReturnType<typeof codecOf>) => Promise<unknown>> = {
+  'a batch': (db, values) =>
+    db.collection('values', { values }).batch(numbers(100).map((at) => ({ type: 'put', key: `${at}`, value: 0 }))),
+  'puts that wait for their turn': (db, values) =>
+    db.transaction(async (tx) => {
+      for (const at of numbers(100)) tx.in(db.collection('values', { values })).put(`${at}`, 0, { keepTtl: true });
+    }),
+  'a list of jobs': (db, values) => db.queue('jobs', { values }).addMany(numbers(100).map((value) => ({ value }))),
+  'jobs in a transaction': (db, values) =>
+    db.transaction(async (tx) => {
+      for (const at of numbers(100)) tx.in(db.queue('jobs', { values })).add(at);
+    }),
+};
+
+test.each(Object.entries(hundredValues))(
+  '%s: the refusal comes with the first value that has no room',
+  async (_, write) => {
+    await using cluster = await TestCluster.start(1);
+    const db = cluster.createTransactionClient('client', { config: { maxTransactionBytes: 9_900 } });
+    const values = codecOf();
+    await expect(cluster.run(write(db, values))).rejects.toMatchObject(tooLarge);
+    expect(values.encode).toHaveBeenCalledTimes(10);
+  },
+);
 
 test('patched values are counted while their keys are locked', async () => {
   await using cluster = await TestCluster.start(1);
