@@ -235,6 +235,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   async getManyForUpdate(keys: readonly Key[], options: LockOptions = {}): Promise<(Value | undefined)[]> {
     checkOptions('getManyForUpdate', options, { waitMs: true });
     if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
+    this.#writer.checkLockCount(keys.length);
     const stored = Array.from(keys, (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
     const writer = this.#writer;
     const values = await (writer.lockMany?.(stored, options) ??

@@ -28,7 +28,10 @@ const recordCodec = { encode: (text: string) => text, decode: (content: Buffer) 
 
 /** What the queues of one client share. */
 export interface QueueDependencies
-  extends Pick<CollectionDependencies, 'config' | 'home' | 'runtime' | 'retryQueue' | 'leaderTimestamps' | 'isOfDeadProcess'> {
+  extends Pick<
+    CollectionDependencies,
+    'config' | 'home' | 'runtime' | 'retryQueue' | 'leaderTimestamps' | 'isOfDeadProcess'
+  > {
   readonly activity: QueueActivity;
   /** Bounds the waits of added jobs as it does those of the client's other calls. */
   readonly admission?: Pick<Admission, 'createWaitQueue'> | undefined;

@@ -1,6 +1,7 @@
 import { currentCall } from '@flotilla/client/internal';
 import { checkMs, type LockOptions } from './begin-options.ts';
 import type { CallTime } from './call-time.ts';
+import type { TransactionConfig } from './config.ts';
 import { KeyLocker, type LockingTransaction } from './key-locker.ts';
 import { requireFeature } from './required-feature.ts';
 import { TransactionError } from './transaction-error.ts';
@@ -17,6 +18,12 @@ interface LockingCall {
   /** Whether this is the transaction's first call of any kind. */
   readonly isFirst: boolean;
   readonly time: CallTime;
+}
+
+/** For callers to check before they encode the keys. @throws {TransactionError} with code `transactionTooLarge`. */
+export function checkLockCount(count: number, { maxTransactionKeys }: TransactionConfig): void {
+  if (count > maxTransactionKeys)
+    throw new TransactionError('transactionTooLarge', `keys: ${count} keys, the limit is ${maxTransactionKeys}`);
 }
 
 /** Runs the calls of a transaction that lock keys, one after another. */
@@ -41,11 +48,6 @@ export class LockingReads {
     const isFirst = run.calls === 0;
     run.useToWrite();
     const { config } = run.deps;
-    if (keys.length > config.maxTransactionKeys)
-      throw new TransactionError(
-        'transactionTooLarge',
-        `keys: ${keys.length} keys, the limit is ${config.maxTransactionKeys}`,
-      );
     for (const key of keys) checkKeySize(key, config);
     checkMs('waitMs', waitMs);
     const call = { keys, areEntries, isFirst, time: run.time(waitMs) };

@@ -108,7 +108,8 @@ export class PatchBuffer {
   behind(of: KeysOrRange): PatchedKey[] {
     if (!('start' in of)) return [...new Set(of.flatMap((key) => this.#behind.get(keyText(key)) ?? []))];
     const { end, start } = of;
-    const isWithin = ({ key }: PatchedKey) => compareKeys(start, key) <= 0 && (end === undefined || compareKeys(key, end) < 0);
+    const isWithin = ({ key }: PatchedKey) =>
+      compareKeys(start, key) <= 0 && (end === undefined || compareKeys(key, end) < 0);
     return this.#behind.values().filter(isWithin).toArray();
   }
 

@@ -32,6 +32,8 @@ export interface EntryAccess {
   write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined, name?: string, early?: Uint8Array): void;
   patch?(key: Uint8Array, patch: KeyPatch): void;
   lock(key: Uint8Array, options: LockOptions): Promise<Uint8Array | undefined>;
+  /** @throws {TransactionError} with code `transactionTooLarge` for more keys than `lockMany` may be given. */
+  checkLockCount(count: number): void;
   /** Where this is missing, `lock` is called for each key. */
   lockMany?(keys: readonly Uint8Array[], options: LockOptions): Promise<(Uint8Array | undefined)[]>;
 }

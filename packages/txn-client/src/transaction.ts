@@ -9,7 +9,7 @@ import type { ReadRange, UsedKeys } from './claimed-keys.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
-import { LockingReads } from './locking-reads.ts';
+import { checkLockCount, LockingReads } from './locking-reads.ts';
 import { optionCheck } from './option-check.ts';
 import type { KeysOrRange } from './patch-buffer.ts';
 import type { KeyPatch } from './patched-key.ts';
@@ -105,6 +105,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       patch: (key, patch) => this.#patch(key, patch),
       write: (key, value, name, early) => this.#writeInTurn(key, value, name, early),
       lock: (key, options) => this.#lockEntries([key], options).then(([value]) => value),
+      checkLockCount: (count) => checkLockCount(count, this.#run.deps.config),
       lockMany: (keys, options) => this.#lockEntries(keys, options),
     };
     return this.#entries;
@@ -160,6 +161,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     checkOptionsOf.getManyForUpdate(options);
     if (!Array.isArray(keys))
       throw new TransactionError('invalidArgument', `keys: must be an array, got ${typeof keys}`);
+    checkLockCount(keys.length, this.#run.deps.config);
     const stored = Array.from(keys, (key) => toKey('key', key));
     return (await this.#readForUpdate(stored, options, false)).map((value) => value && this.#codec.decode(value));
   }
