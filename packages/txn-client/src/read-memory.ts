@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { isEntryKey, keyText } from '@flotilla/region';
 import type { BytePair } from './byte-pair.ts';
+import type { ScanMarks } from './scan-marks.ts';
 
 /** A pair that was fetched before anybody asked for it, or is on its way. */
 export type PairAhead = BytePair | Promise<BytePair | undefined>;
@@ -19,6 +20,8 @@ export class ReadMemory {
   keepsFound = false;
   /** Whether a scan, or reads beyond the limits, have found entries that are not kept. The commit then presumes no entry to be absent. */
   hasFoundOthers = false;
+  /** Only for a reader whose ranges will be checked. */
+  marks: ScanMarks | undefined;
   /** By the `keyText` of their keys. */
   #ahead: Map<string, PairAhead> | undefined;
   readonly #found: BytePair[] = [];
@@ -64,6 +67,7 @@ export class ReadMemory {
   /** Takes over what was found in an earlier snapshot, and has not changed since. */
   inherit(earlier: ReadMemory): void {
     this.keepsFound = earlier.keepsFound;
+    this.marks = earlier.marks;
     this.hasFoundOthers = earlier.hasFoundOthers;
     for (const pair of earlier.#found) this.addFound(pair);
   }

@@ -33,11 +33,15 @@ export interface Validator {
   readonly claimId?: number | undefined;
   /** Whether scans may still go on, so that their ranges count as they were asked for. */
   readonly isMidway?: boolean;
+  /** Set after long scans. Divides ranges into those of one request each. */
+  readonly cut?: ((ranges: readonly ReadRange[]) => ReadRange[]) | undefined;
   /** Hears of the entry for whose expiry the check fails. */
   readonly onExpired?: (key: Uint8Array) => void;
 }
 
 const maxRangesUnderWay = 32;
+/** The requests share their store's thread, and each has to end in its own time. */
+const maxLongRangesUnderWay = 4;
 
 const { Transactions } = flotillapb;
 
@@ -129,7 +133,7 @@ export class ReadSet {
    * @throws {TransactionError} with code `conflict`.
    */
   async validateFor(validator: Validator, deps: ClientDependencies, time: CallTime): Promise<void> {
-    const { claimId, commit, givesWay, goesBefore, isMidway, onExpired, ownLocks, start } = validator;
+    const { claimId, commit, cut, givesWay, goesBefore, isMidway, onExpired, ownLocks, start } = validator;
     const { resolver } = deps;
     const passLocks = ownLocks === undefined ? [] : [ownLocks];
     const check = async (error: kvrpcpb.KeyError | undefined, step: CallTime): Promise<boolean> => {
@@ -182,7 +186,8 @@ export class ReadSet {
       }
     };
     const ranges = isMidway ? this.askedRanges : this.ranges;
-    await Promise.all([eachBatch(groups, checkKeys), runBounded(ranges, maxRangesUnderWay, checkRange)]);
+    const atOnce = cut === undefined ? maxRangesUnderWay : maxLongRangesUnderWay;
+    await Promise.all([eachBatch(groups, checkKeys), runBounded(cut?.(ranges) ?? ranges, atOnce, checkRange)]);
   }
 }
 

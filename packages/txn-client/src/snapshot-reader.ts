@@ -243,6 +243,7 @@ export class SnapshotReader {
       settle: (errors, time, passed) => this.settle(errors, time, passed),
       take: (answer) => {
         noteExamined(answer);
+        this.memory.marks?.note(answer);
         this.#keepFollowed(answer.response);
         return selection === undefined ? answer.response.pairs : selectedOf(answer, selection);
       },

@@ -8,9 +8,13 @@ import { PresumedReader, Presumptions } from './presumptions.ts';
 import type { CommitPlan } from './prewriter.ts';
 import { ReadSet, type Validator } from './read-set.ts';
 import { ViewReader } from './read-view.ts';
+import { ScanMarks } from './scan-marks.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { toTransactionError } from './transaction-error.ts';
 import type { TransactionRun } from './transaction-run.ts';
+
+/** One request checks the rows of so many full pages of a scan, in about a third of a second. */
+const pagesPerCheck = 64;
 
 /**
  * What a transaction has read, or has presumed in the place of a read, and which of its reads the commit has to check:
@@ -37,6 +41,8 @@ export class TransactionReads<Data> {
   /** Under snapshot isolation, the keys that were patched, by their `keyText`. */
   #patched: Map<string, Uint8Array> | undefined;
   readonly #fences: Uint8Array[] = [];
+  /** Made with the view of a serializable transaction. */
+  #marks: ScanMarks | undefined;
   #checked: ReadSet | undefined;
   #hasFailedToCatchUp = false;
   /** Made at the first read. */
@@ -62,9 +68,9 @@ export class TransactionReads<Data> {
     return this.#checked;
   }
 
-  /** Checked reads as a prewrite takes them along; `undefined` if it cannot. A leader would check them from the transaction's start on. */
+  /** Checked reads as a prewrite takes them along; `undefined` if it cannot. A leader would check them at once, and from the transaction's start on. */
   forLeader(checked: ReadSet): kvrpcpb.CheckedReads | undefined {
-    return this.#caughtUpTo === undefined ? checkedReadsOf(checked) : undefined;
+    return this.#caughtUpTo === undefined && this.#cutOfLongScans() === undefined ? checkedReadsOf(checked) : undefined;
   }
 
   /** The reads that the run after this one claims. */
@@ -88,6 +94,12 @@ export class TransactionReads<Data> {
     if (this.#isSerializable) return;
     this.#patched ??= new Map();
     this.#patched.set(name, key);
+  }
+
+  #cutOfLongScans(): Validator['cut'] {
+    const marks = this.#marks;
+    const rows = pagesPerCheck * this.#run.deps.config.scanPagePairs;
+    return marks !== undefined && marks.rows > rows ? (ranges) => marks.cut(ranges, rows) : undefined;
   }
 
   #toCheck(): ReadSet | undefined {
@@ -163,6 +175,7 @@ export class TransactionReads<Data> {
       commit,
       goesBefore,
       givesWay: isRepeatable && claim === undefined,
+      cut: this.#cutOfLongScans(),
       claimId: claim?.id,
       onExpired,
     };
@@ -209,7 +222,10 @@ export class TransactionReads<Data> {
       run.open.endRead();
       throw await run.failIfFinal(toTransactionError(cause));
     };
-    return new ViewReader(this.snapshotReader(), this.#codec, {
+    const reader = this.snapshotReader();
+    this.#marks = this.#isSerializable ? new ScanMarks() : undefined;
+    reader.memory.marks = this.#marks;
+    return new ViewReader(reader, this.#codec, {
       config: run.deps.config,
       time: () => run.time(),
       writes: run.writes,

@@ -1,4 +1,5 @@
 // Which changes of others make a transaction conflict, at each level. `checked-commits.test.ts` has the races of the check itself.
+import type { kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf, type TransactionError } from '@flotilla/transaction';
@@ -181,4 +182,31 @@ test('the reads of a snapshot that a lock has moved are checked from its new tim
   };
   expect(await cluster.run(outcomeAfter('x'))).toBe('committed');
   expect(await cluster.run(outcomeAfter('y'))).toBe('conflict');
+});
+
+test.each([false, true])('a long scan is checked in pieces that leave no gap (reverse: %s)', async (reverse) => {
+  await using cluster = await TestCluster.start(1);
+  const pieces: kvrpcpb.ReadRange[] = [];
+  const through = intercepting('KvValidateReads', (send, _count, request) => {
+    pieces.push(...(request as kvrpcpb.ValidateReadsRequest).ranges);
+    return send();
+  });
+  const db = clientOf(cluster, 'client', { through, config: { scanPagePairs: 1 } });
+  const write = (keys: readonly string[]) =>
+    db.transaction(async (tx) => {
+      for (const key of keys) tx.put(key, 'other');
+    });
+  await cluster.run(write(Array.from({ length: 200 }, (_, at) => `k${100 + at}`)));
+  const outcomeAfter = async (changed: string): Promise<string> => {
+    const tx = await db.begin();
+    await all(tx.scan({ prefix: 'k', reverse }));
+    tx.put('result', 'mine');
+    await write([changed]);
+    return outcomeOf(tx.commit());
+  };
+  expect(await cluster.run(outcomeAfter('l'))).toBe('committed');
+  const starts = pieces.map(({ startKey }) => Buffer.from(startKey).toString()).sort();
+  expect(starts).toHaveLength(4);
+  expect(['k', ...pieces.map(({ endKey }) => Buffer.from(endKey).toString()).sort()]).toEqual([...starts, 'l']);
+  expect(await cluster.run(outcomeAfter(starts[2]!))).toBe('conflict');
 });
