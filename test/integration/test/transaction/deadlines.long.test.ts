@@ -83,7 +83,7 @@ test('an indexed put whose prewrites get no answer blames no other writer', asyn
   const config = { leaderTimestamps: false };
   const ships = cluster.createTransactionClient('client', { through, config }).collection('ships');
   const error = await cluster.run(ships.put('Fram', { n: 1 }, { timeoutMs: 700 }).catch((failure) => failure));
-  expect(error).toMatchObject({ code: 'unavailable', message: expect.stringMatching(/^the commit did not arrive/) });
+  expect(error).toMatchObject({ code: 'unavailable', message: expect.stringMatching(/^the commit got no answer/) });
 });
 
 test('a wait for a lock ends as lockTimeout at the deadline, however slow its requests are', async () => {
@@ -122,7 +122,8 @@ test('a call that keeps losing to other writers ends as a conflict', async () =>
   };
   const calls: Calls = {
     update: (_db, limit) => ships.update('Fram', () => overtaken('Fram'), limit),
-    transaction: (_db, limit) => db.transaction(async (tx) => tx.in(ships).put('Maud', await overtaken('Maud')), limit),
+    transaction: (_db, limit) =>
+      db.transaction(async (tx) => tx.in(ships).put('Maud', await tx.outside(() => overtaken('Maud'))), limit),
   };
   await expectEnds(cluster, db, calls, 700, 'conflict');
 });
