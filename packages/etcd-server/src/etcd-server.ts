@@ -116,13 +116,13 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const http = new HttpFront({ ...common, methods });
   const metrics = new HttpFront({ ...common, methods: [] });
   options.ports?.serve({
-    grpc: (socket, connected) => grpc.accept(socket, connected),
+    grpc: (socket, connected) => grpc.accept(socket, connected, (plain) => http.accept(plain, connected)),
     http: (socket, connected) => http.accept(socket, connected),
     metrics: (socket, connected) => metrics.accept(socket, connected),
   });
   const neighbour: PortNeighbour = {
     servesPath: (path) => paths.some((start) => path.startsWith(start)),
-    serveHttp2: (socket, identity) => grpc.accept(socket, { identity }),
+    serveHttp2: (socket, identity) => grpc.accept(socket, { identity }, (plain) => http.accept(plain, { identity })),
     serveHttp1: (socket, identity) => http.accept(socket, { identity }),
     serveOtherUser: (socket, protocol) => (protocol === 'http2' ? grpc : http).accept(socket, { isOtherUser: true }),
     async close() {

@@ -5,5 +5,6 @@ export { failureFor, headersOf, serveByHandler } from './grpc/handler-call.ts';
 export { cutShort, RequestMessages, UnreadableRequest, unknownEncoding } from './grpc/request-messages.ts';
 export { serveBoundMethod } from './grpc/serve-bound-method.ts';
 export { mostStreams } from './http2/http2-connection.ts';
+export { carrierOf } from './http2/plain-requests.ts';
 export { otherUserRefusal, screenUser } from './port/other-users.ts';
 export { refuseHttp2 } from './port/refuse-http2.ts';

@@ -21,7 +21,7 @@ export type ConnectedPeer =
 export interface SecureConnectionsOptions {
   readonly certificates: Certificates;
   readonly logger: Logger;
-  /** Whether clients that speak nothing but HTTP/2 are served. */
+  /** Whether HTTP/2 is served. It is then chosen for every client that offers it. */
   readonly offersHttp2: boolean;
   /** Whether a connection has come through another node. */
   readonly isRelayed?: ((socket: Socket) => boolean) | undefined;
@@ -52,8 +52,8 @@ export class SecureConnections {
     });
     this.#server = createServer({
       ...secureContextOptions(certificates.current, limits),
-      // Clients of gRPC offer HTTP/2 alone; all others are meant to speak what is served to them, HTTP/1.
-      ALPNProtocols: offersHttp2 ? ['http/1.1', 'h2'] : ['http/1.1'],
+      // A proxy offers both protocols, also for gRPC. Other requests are served over HTTP/2 as well.
+      ALPNProtocols: offersHttp2 ? ['h2', 'http/1.1'] : ['http/1.1'],
       requestCert: true,
       rejectUnauthorized: false,
     });

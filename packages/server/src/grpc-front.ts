@@ -37,7 +37,12 @@ export class GrpcFront {
   accept(socket: Socket, identity: Identity | undefined): void {
     const peer = peerOf(socket, identity);
     const { neighbour } = this;
-    const keep = (kept: Socket): void => this.#sessions.accept(kept, (session) => this.#callsOf(session, peer));
+    const serveHttp1 = (plain: Socket): void => {
+      if (this.neighbour === undefined) plain.destroy();
+      else this.neighbour.serveHttp1(plain, identity);
+    };
+    const keep = (kept: Socket): void =>
+      this.#sessions.accept(kept, (session) => this.#callsOf(session, peer), serveHttp1);
     if (neighbour === undefined || sharedCallsOf(neighbour) !== undefined) keep(socket);
     else {
       // A program's own neighbour takes whole connections.

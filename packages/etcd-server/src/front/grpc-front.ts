@@ -61,10 +61,12 @@ export class GrpcFront {
     this.#sessions = new GrpcSessions(runtime);
   }
 
-  /** Takes over a connection, from its first byte on. */
-  accept(socket: Socket, connected: ConnectedClient): void {
-    this.#sessions.accept(socket, (session) =>
-      this.callsOf(session, connected, descriptorBudget().sparePlaceOf(socket)),
+  /** Takes over a connection, from its first byte on. With TLS, `serveHttp1` gets the requests that are no calls of gRPC. */
+  accept(socket: Socket, connected: ConnectedClient, serveHttp1?: (socket: Socket) => void): void {
+    this.#sessions.accept(
+      socket,
+      (session) => this.callsOf(session, connected, descriptorBudget().sparePlaceOf(socket)),
+      serveHttp1,
     );
   }
 

@@ -2,6 +2,7 @@ import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } 
 import type { Socket } from 'node:net';
 import { type Codec, WireError } from '@flotilla/protocol';
 import { createHttp1Server } from '@flotilla/rpc';
+import { carrierOf } from '@flotilla/rpc/internal/server';
 import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
 import { nextTurn, type Runtime } from '@flotilla/runtime';
 import { isBuiltInError } from '@flotilla/runtime/internal';
@@ -255,7 +256,7 @@ function callOf(request: IncomingMessage, response: ServerResponse, client: Conn
     ...client,
     token: token === '' ? undefined : token,
     signal,
-    connection: request.socket,
+    connection: carrierOf(request.socket),
     address: `${request.socket.remoteAddress}:${request.socket.remotePort}`,
     isGone: () => signal.aborted,
   };

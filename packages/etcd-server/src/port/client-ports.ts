@@ -80,7 +80,9 @@ export class ClientPorts {
     const servedTo = (user: ConnectedClient) => {
       const serveHttp2: Serve = (socket, client) => handTo(http2Front, socket, { ...client, ...user });
       const serveHttp1: Serve = (socket, client) => handTo(http1Front, socket, { ...client, ...user });
-      return scheme === 'https' ? this.#secure(url, serveHttp2, serveHttp1) : inClear(serveHttp2, serveHttp1);
+      return scheme === 'https'
+        ? this.#secure(url, http2Front !== undefined, serveHttp2, serveHttp1)
+        : inClear(serveHttp2, serveHttp1);
     };
     // A client's user does not matter where a certificate lets the client in, or where there are no data.
     const isForAllUsers = http1Front === 'metrics' || (scheme === 'https' && this.#tls?.verifiesClients === true);
@@ -95,9 +97,9 @@ export class ClientPorts {
     return `${scheme}://${formatListenAddress(port.address)}`;
   }
 
-  #secure(url: string, serveHttp2: Serve, serveHttp1: Serve) {
+  #secure(url: string, offersHttp2: boolean, serveHttp2: Serve, serveHttp1: Serve) {
     if (this.#tls === undefined) throw new CertificateError(`${url} needs a certificate and its key`);
-    const serve = this.#tls.acceptor((socket, client) => {
+    const serve = this.#tls.acceptor(offersHttp2, (socket, client) => {
       (socket.alpnProtocol === 'h2' ? serveHttp2 : serveHttp1)(socket, client);
     });
     const reason = 'this address uses TLS: connect with https://';

@@ -70,7 +70,10 @@ export class ClientTls {
   }
 
   /** Returns the function that takes over connections, from their first byte on. `serve` gets those whose handshake succeeds. */
-  acceptor(serve: (socket: TLSSocket, client: ConnectedClient) => void): (socket: Socket) => void {
+  acceptor(
+    offersHttp2: boolean,
+    serve: (socket: TLSSocket, client: ConnectedClient) => void,
+  ): (socket: Socket) => void {
     const { clientCertAuth = false, limits, trustedCaFile } = this.#files;
     const requestCert = trustedCaFile !== undefined;
     const server = createServer({
@@ -78,8 +81,8 @@ export class ClientTls {
       requestCert,
       rejectUnauthorized: requestCert,
       handshakeTimeout: firstRequestMs,
-      // Clients of gRPC offer HTTP/2 alone.
-      ALPNProtocols: ['http/1.1', 'h2'],
+      // A proxy offers both protocols, also for gRPC. Other requests are served over HTTP/2 as well.
+      ALPNProtocols: offersHttp2 ? ['h2', 'http/1.1'] : ['http/1.1'],
     });
     server.on('secureConnection', (socket) => {
       this.#follow(socket);

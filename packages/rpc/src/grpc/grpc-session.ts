@@ -5,6 +5,7 @@ import { endWhenGone, type ProbeTimes } from '../http2/end-when-gone.ts';
 import { Http2Connection } from '../http2/http2-connection.ts';
 import { http2Error } from '../http2/http2-frame.ts';
 import type { Http2Stream } from '../http2/http2-stream.ts';
+import { PlainRequests, type ServeHttp1 } from '../http2/plain-requests.ts';
 import type { ReadTurns } from '../http2/read-turns.ts';
 import { grpcStatus } from './grpc-status.ts';
 import { timeoutMsOf } from './grpc-timeout.ts';
@@ -18,6 +19,8 @@ export interface GrpcSessionOptions {
   /** Calls that may be under way at once; see `Http2ConnectionOptions.maxStreams`. */
   readonly maxStreams?: number | undefined;
   readonly probes?: ProbeTimes | undefined;
+  /** Serves the requests that are no calls of gRPC, where TLS has chosen HTTP/2 for a client that might have spoken HTTP/1.1. */
+  readonly serveHttp1?: ServeHttp1 | undefined;
   readonly logger: Logger;
   readonly timers: Timers;
   readonly turns?: ReadTurns | undefined;
@@ -40,12 +43,14 @@ export class GrpcSession {
   /** Bytes of answers that have begun, and that have yet to be made. */
   owedBytes = 0;
   readonly #timers: Timers;
+  readonly #plain: PlainRequests | undefined;
   #requestBytes = 0;
 
   /** Takes over a connection, from its first byte on. `serverOf` is asked once, before the first call. */
   constructor(socket: Socket, options: GrpcSessionOptions, serverOf: (session: GrpcSession) => ServeCall) {
-    const { logger, maxStreams, probes = defaultProbes, timers, turns } = options;
+    const { logger, maxStreams, probes = defaultProbes, serveHttp1, timers, turns } = options;
     this.#timers = timers;
+    this.#plain = serveHttp1 !== undefined && 'encrypted' in socket ? new PlainRequests(socket, serveHttp1) : undefined;
     this.address = socket.remoteAddress && `${socket.remoteAddress}:${socket.remotePort}`;
     this.paced = new PacedCalls(() => this.connection.unsentBytes + this.owedBytes);
     this.connection = new Http2Connection(socket, {
@@ -65,20 +70,10 @@ export class GrpcSession {
     const messages = new RequestMessages(stream, maxBytes);
     let request: Buffer | undefined;
     let bytes = 0;
-    let counted = 0;
-    const count = (more: number): void => {
-      bytes += more;
-      if (bytes <= countedBytes) return;
-      if (counted === 0) stream.whenClosed(release);
-      this.#requestBytes += bytes - counted;
-      counted = bytes;
-      if (this.#requestBytes > mostRequestBytes) stream.reset(http2Error.refusedStream);
-    };
-    const release = (): void => {
-      this.#requestBytes -= counted;
-    };
+    const count = this.#counterOf(stream);
     stream.onData = (chunk) => {
       if (stream.isOver) return;
+      bytes += chunk.length;
       count(chunk.length);
       try {
         for (const message of messages.push(chunk)) {
@@ -114,11 +109,29 @@ export class GrpcSession {
     this.connection.close(reason, stream);
   }
 
+  /** Counts the bytes of a request against the connection's budget, and refuses the request beyond that. */
+  #counterOf(stream: Http2Stream): (more: number) => void {
+    let bytes = 0;
+    let counted = 0;
+    const release = (): void => {
+      this.#requestBytes -= counted;
+    };
+    return (more) => {
+      bytes += more;
+      if (bytes <= countedBytes) return;
+      if (counted === 0) stream.whenClosed(release);
+      this.#requestBytes += bytes - counted;
+      counted = bytes;
+      if (this.#requestBytes > mostRequestBytes) stream.reset(http2Error.refusedStream);
+    };
+  }
+
   #take(stream: Http2Stream, serve: ServeCall): void {
     const { headers } = stream;
-    if (headers.get(':method') !== 'POST') stream.finish({ code: 0, message: '', httpStatus: 405 });
-    else if (!headers.get('content-type')?.startsWith('application/grpc'))
-      stream.finish({ code: 0, message: '', httpStatus: 415 });
+    const isGrpc = headers.get('content-type')?.startsWith('application/grpc') === true;
+    if (!isGrpc && this.#plain !== undefined) this.#plain.take(stream, this.#counterOf(stream));
+    else if (headers.get(':method') !== 'POST') stream.finish({ code: 0, message: '', httpStatus: 405 });
+    else if (!isGrpc) stream.finish({ code: 0, message: '', httpStatus: 415 });
     else {
       serve(stream, headers.get(':path') ?? '');
       this.#endAtDeadline(stream);

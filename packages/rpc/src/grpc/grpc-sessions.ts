@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { type Clock, whenAborted } from '@flotilla/runtime';
+import type { ServeHttp1 } from '../http2/plain-requests.ts';
 import { ReadTurns } from '../http2/read-turns.ts';
 import { GrpcSession, type GrpcSessionOptions, type ServeCall } from './grpc-session.ts';
 
@@ -8,14 +9,14 @@ export class GrpcSessions {
   readonly #options: GrpcSessionOptions;
   readonly #open = new Set<GrpcSession>();
 
-  constructor(options: Omit<GrpcSessionOptions, 'turns'> & { readonly clock: Clock }) {
+  constructor(options: Omit<GrpcSessionOptions, 'serveHttp1' | 'turns'> & { readonly clock: Clock }) {
     const { clock, logger, maxStreams, probes, timers } = options;
     this.#options = { logger, maxStreams, probes, timers, turns: new ReadTurns(timers, clock) };
   }
 
   /** Takes over a connection, from its first byte on. */
-  accept(socket: Socket, serverOf: (session: GrpcSession) => ServeCall): void {
-    const session = new GrpcSession(socket, this.#options, serverOf);
+  accept(socket: Socket, serverOf: (session: GrpcSession) => ServeCall, serveHttp1?: ServeHttp1): void {
+    const session = new GrpcSession(socket, { ...this.#options, serveHttp1 }, serverOf);
     this.#open.add(session);
     session.connection.whenClosed(() => this.#open.delete(session));
   }

@@ -91,7 +91,8 @@ export class Http2Connection extends Http2Endpoint<Http2Stream> {
   override send(stream: Http2Stream): void {
     if (stream.firstFields !== undefined && !stream.hasStarted) {
       stream.hasStarted = true;
-      this.writeHeaders(stream.id, Buffer.concat([this.#answers.start(), literals(stream.firstFields)]), false);
+      const start = stream.plainStatus === undefined ? this.#answers.start() : this.#answers.status(stream.plainStatus);
+      this.writeHeaders(stream.id, Buffer.concat([start, literals(stream.firstFields)]), false);
     }
     super.send(stream);
   }
@@ -113,6 +114,7 @@ export class Http2Connection extends Http2Endpoint<Http2Stream> {
   protected writeEnd(stream: Http2Stream): void {
     const { code, httpStatus, message, trailers } = stream.end as AnswerEnd;
     if (httpStatus !== undefined) this.#writeRefusal(stream, httpStatus, Buffer.from(message));
+    else if (stream.plainStatus !== undefined) this.writeLastData(stream, Buffer.alloc(0));
     else {
       const start = code === 0 ? this.firstHeaders(stream) : undefined;
       if (start !== undefined) this.writeHeaders(stream.id, start, false);

@@ -21,6 +21,8 @@ export class Http2Stream extends StreamFlow {
   end: AnswerEnd | undefined;
   /** Further headers of the answer, which leave without waiting for its first bytes. */
   firstFields?: HeaderFields | undefined = undefined;
+  /** Set if the answer is plain HTTP, without gRPC's headers and trailers. */
+  plainStatus?: number | undefined = undefined;
 
   constructor(connection: FlowConnection, id: number, headers: RequestHeaders, sendWindow: number) {
     super(connection, sendWindow);
@@ -46,6 +48,12 @@ export class Http2Stream extends StreamFlow {
     if (this.isOver || this.hasStarted) return;
     this.firstFields = fields;
     this.connection.send(this);
+  }
+
+  /** Sends the headers of an answer that is plain HTTP. */
+  beginPlain(status: number, fields: HeaderFields): void {
+    this.plainStatus = status;
+    this.begin(fields);
   }
 
   /** Ends the answer, behind what was written. */

@@ -33,6 +33,11 @@ export class ResponseHeaderWriter {
     return firstStart;
   }
 
+  /** The status of a response that is plain HTTP. */
+  status(status: number): Buffer {
+    return this.#plain(literal(httpStatus, String(status)));
+  }
+
   /** The headers that refuse a request which is no call of gRPC. */
   refusal(status: number, hasText: boolean): Buffer {
     const type = hasText ? [literal(contentType, 'text/plain; charset=utf-8')] : [];
