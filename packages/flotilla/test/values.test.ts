@@ -73,6 +73,21 @@ test('JSON refuses an object whose toJSON would take its place', async () => {
   await expect(db.collection('lossy').put('a', [part])).rejects.toThrow('value[0]: an object with a method toJSON');
 });
 
+test.each(['json', 'structured'] as const)(
+  'raw JSON is refused in %s values, since it would not come back',
+  async (values) => {
+    await using db = await open(':memory:');
+    const items = db.collection<{ id: unknown }>('items', { values });
+    const id = (JSON as unknown as { rawJSON(text: string): unknown }).rawJSON('12345678901234567890');
+    const refusal = { code: 'invalidArgument', message: expect.stringContaining('JSON.rawJSON') };
+    await items.put('a', { id: 1 });
+    await expect(items.put('a', { id })).rejects.toMatchObject(refusal);
+    await expect(items.patch('a', { set: { id } })).rejects.toMatchObject(refusal);
+    await expect(items.update('a', () => ({ id }))).rejects.toMatchObject(refusal);
+    expect(await items.get('a')).toEqual({ id: 1 });
+  },
+);
+
 test('far dates, deep values and those of another realm come back, or are refused', async () => {
   const things = db.collection('far', { values: 'structured' });
   const refusals = new Set<string>();

@@ -4,6 +4,7 @@ export { contentStartOf, hasTimeToLive, maxContentBytes } from './entry-value.ts
 export { holdsKey, holdsRange } from './key-encoding.ts';
 export {
   hasNumberText,
+  isGivenRawJson,
   isNumberText,
   isRounded,
   type NumberText,

@@ -1,4 +1,5 @@
 import { isPlainObject } from '@flotilla/runtime/internal';
+import { isGivenRawJson } from '@flotilla/txn-format/internal';
 import { encodeExactly, instanceText, isPlainArray, type ValueFormat } from './value-flaw.ts';
 
 const json: ValueFormat = {
@@ -13,6 +14,7 @@ const json: ValueFormat = {
     return `a ${typeof value}`;
   },
   flawOfObject(value) {
+    if (isGivenRawJson(value)) return 'the result of JSON.rawJSON';
     if (!isPlainObject(value) && !isPlainArray(value)) return instanceText(value);
     return typeof (value as { toJSON?: unknown }).toJSON === 'function' ? 'an object with a method toJSON' : undefined;
   },

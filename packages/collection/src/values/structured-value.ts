@@ -4,7 +4,7 @@ import buffer from 'node:buffer';
 import { inspect, types } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime/internal';
 import { dateOfSeconds, decodeStructured, isStructured } from '@flotilla/txn-format';
-import { structuredContent } from '@flotilla/txn-format/internal';
+import { isGivenRawJson, structuredContent } from '@flotilla/txn-format/internal';
 import { encodeExactly, instanceText, isOfBuiltIn, isPlainArray, type ValueFormat } from './value-flaw.ts';
 
 const typedArrays = /^((Big)?(Int|Uint)(8|16|32|64)|Uint8Clamped|Float(32|64))Array$/;
@@ -19,6 +19,7 @@ const structured: ValueFormat = {
     return typeof value === 'function' || typeof value === 'symbol' ? `a ${typeof value}` : undefined;
   },
   flawOfObject(value) {
+    if (isGivenRawJson(value)) return 'the result of JSON.rawJSON';
     if (isPlainObject(value) || isPlainArray(value)) return undefined;
     if (!isKeptInstance(value)) return instanceText(value);
     if (types.isDate(value)) {

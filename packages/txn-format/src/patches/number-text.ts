@@ -17,6 +17,9 @@ interface SourceAccess {
 
 const json = JSON as unknown as SourceAccess;
 
+/** The texts that were made here, as against those that a program has made with `JSON.rawJSON`. */
+const storedTexts = new WeakSet<NumberText>();
+
 /** Finds each number whose text JavaScript would change, and some others. A reviver takes several times as long as a plain parse. */
 const unusualNumber = /(?:^|[:,[])\s*(?:-0|-?(?:[\d.]{16,}|[\d.]+[eE][-+]?\d+|\d+\.\d*0|0\.0{6}\d+))(?:[\s,\]}]|$)/;
 
@@ -29,7 +32,7 @@ export function hasNumberText(text: string): boolean {
 export function parseKeepingNumbers(text: string): unknown {
   if (!hasNumberText(text)) return JSON.parse(text);
   return json.parse(text, (_, value, { source = '' }) =>
-    typeof value === 'number' && String(value) !== source ? json.rawJSON(source) : value,
+    typeof value === 'number' && String(value) !== source ? numberTextOf(source) : value,
   );
 }
 
@@ -40,7 +43,14 @@ export function isNumberText(part: unknown): part is NumberText {
 
 /** The text of a number, for `JSON.stringify`. */
 export function numberTextOf(text: string): NumberText {
-  return json.rawJSON(text);
+  const made = json.rawJSON(text);
+  storedTexts.add(made);
+  return made;
+}
+
+/** Whether a part of a value is a program's own `JSON.rawJSON`, which no read would give back. */
+export function isGivenRawJson(part: unknown): boolean {
+  return json.isRawJSON(part) && !storedTexts.has(part);
 }
 
 /** Whether a JavaScript number loses digits of this text. `12.50` loses none. */
