@@ -463,8 +463,7 @@ function rethrow(error: unknown): never {
 function comesFrom(error: unknown, failure: TransactionError): boolean {
   for (let current = error, depth = 0; depth < 8; depth += 1) {
     if (current === failure) return true;
-    if (!Error.isError(current)) return false;
-    current = current.cause;
+    current = (current as Error | undefined)?.cause;
   }
   return false;
 }
