@@ -17,7 +17,7 @@ export async function openAlone(
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
-  if (directory !== undefined) await warnOfOwner(directory);
+  if (directory !== undefined) await refuseOtherOwner(directory);
   const alone = { catchesUp: true, clientName: options.name, servesOnlyThisProcess: true };
   const local = await openLocalDatabase(directory, options.versionLifetimeMs, alone).catch(adviseSharing);
   await local.whenLeading();
@@ -45,11 +45,11 @@ export async function openAlone(
   return database;
 }
 
-async function warnOfOwner(directory: string): Promise<void> {
+async function refuseOtherOwner(directory: string): Promise<void> {
   const owner = await ownerOtherThanRoot(directory);
   if (owner === undefined) return;
-  const text = `The database in ${directory} belongs to user ${owner}, who may be unable to open it after root has written to it; run this program as that user`;
-  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_OTHER_OWNER' });
+  const text = `the database belongs to user ${owner}, whom the files that root writes would lock out; run this program as that user`;
+  throw new EngineError('engineIo', text, directory);
 }
 
 function adviseSharing(cause: unknown): never {

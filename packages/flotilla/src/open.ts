@@ -1,6 +1,6 @@
 import { CancelledError, resolveRawClientConfig } from '@flotilla/client';
 import { namingCaller } from '@flotilla/client/internal';
-import { optionCheck } from '@flotilla/runtime';
+import { guardWorkerThreads, optionCheck } from '@flotilla/runtime';
 import type { ArchiveOptions } from './archive-options.ts';
 import { checkName, type NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
@@ -10,6 +10,9 @@ import { directoryOf } from './directory-argument.ts';
 import { checkObserveOptions, type ObserveOptions, observeOptions } from './observe-options.ts';
 import { type NodeOptions, openNode } from './open-node.ts';
 import { checkLifetime, type LifetimeOption } from './version-lifetime.ts';
+
+// A worker thread cannot defend itself against a termination inside LevelDB's addon, and its parent need not open a database itself.
+guardWorkerThreads();
 
 /** How a database is opened. */
 export interface OpenOptions extends LifetimeOption, NameOption, NodeOptions, ObserveOptions, WaitOption {

@@ -218,7 +218,7 @@ test.skipIf(process.geteuid?.() !== 0)("killed processes of root's do not lock t
   expect(await script.collection('runs').get('n')).toBe(3);
   await script.close();
   await restarted.stop('SIGKILL');
-  await startProgram(built('main/index.js'), directory, 'await open(directory);').heard(/FLOTILLA_OTHER_OWNER/);
+  await expect(open(directory)).rejects.toThrow(`belongs to user ${user}`);
 });
 
 test.each([

@@ -13,6 +13,8 @@ import { poll } from './retry.ts';
 import { createSystemTimers } from './system-timers.ts';
 
 const environmentKey = '@flotilla/runtime: addon gate';
+/** Marks the wrapped `terminate`, since a test runner loads this module anew for each file. */
+const guardMark = Symbol.for(environmentKey);
 /** The rows of `calls`, and so the threads that can be inside an addon at one moment. */
 const rows = 256;
 /** The cells of a row, and so the generations of a lineage that are remembered. */
@@ -34,7 +36,6 @@ interface Gate {
 
 let joined: Gate | undefined;
 let isCalling = false;
-let isGuarding = false;
 
 /**
  * Lets the threads that this one starts from now on share its gate. When this thread exits, it first waits until they are outside the addon.
@@ -77,19 +78,19 @@ export function terminateThread(worker: Worker): Promise<number> {
 }
 
 /**
- * Makes `worker.terminate()` safe for worker threads that have a database open, also where a pool such as Piscina calls it. Call it in the
- * thread that starts the workers, before it starts them. It wraps `Worker.prototype.terminate`, which then waits for the microseconds in
+ * Makes `worker.terminate()` safe for worker threads that have a database open, also where a pool such as Piscina calls it. Importing
+ * `flotilla` calls it, and so does a parent of such threads that imports only other entries. It wraps `Worker.prototype.terminate`, which then waits for the microseconds in
  * which the worker may be inside LevelDB's native addon.
  */
 export function guardWorkerThreads(): void {
-  if (isGuarding) return;
-  isGuarding = true;
   joinAddonGate();
   const { prototype } = process.getBuiltinModule('node:worker_threads').Worker;
   const { terminate } = prototype;
-  prototype.terminate = function (this: Worker, ...args) {
-    return outsideAddon(this, () => terminate.apply(this, args));
-  };
+  if (guardMark in terminate) return;
+  function guarded(this: Worker): Promise<number> {
+    return outsideAddon(this, () => terminate.call(this));
+  }
+  prototype.terminate = Object.assign(guarded, { [guardMark]: true });
 }
 
 function outsideAddon(worker: Worker, terminate: () => Promise<number>): Promise<number> {

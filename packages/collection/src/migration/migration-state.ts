@@ -78,7 +78,8 @@ export function stateWith(
  *
  * @throws {TransactionError} with code `outdated`, or `invalidArgument` if the order of the steps cannot be kept.
  */
-export function nextStep(state: MigrationState, { name, startsAfter = 0, steps }: Program): number | undefined {
+export function nextStep(state: MigrationState, program: Program): number | undefined {
+  const { name, startsAfter = 0, steps } = program;
   const { begun, compatible, done } = state;
   const reached = begun?.step ?? done.at(-1) ?? 0;
   const last = steps.at(-1) ?? startsAfter;
@@ -103,20 +104,14 @@ export function nextStep(state: MigrationState, { name, startsAfter = 0, steps }
   if (begun !== undefined && begun.step <= last && next !== begun.step) {
     throw invalid(`migrate: this program has no step ${reached}, but ${standing(state)}${wayBack(state, name)}`);
   }
+  // Numbers may have gaps, so only `startsAfter` can tell whether the first step needs removed ones.
+  if (program.startsAfter === undefined && next !== undefined && next === steps[0] && next > (done.at(-1) ?? 0) + 1) {
+    throw invalid(
+      `migrate: the first step is ${next}, and ${standing({ done })}, so this database may lack the work of removed steps; ` +
+        'give the option startsAfter: the last removed step, or 0 if the first step needs none',
+    );
+  }
   return next;
-}
-
-/** The warning for a step that may need removed ones. Numbers may have gaps, so only `startsAfter` can tell. */
-export function gapWarning(
-  { done }: MigrationState,
-  { startsAfter, steps }: Program,
-  step: number,
-): string | undefined {
-  if (startsAfter !== undefined || step !== steps[0] || step === (done.at(-1) ?? 0) + 1) return undefined;
-  return (
-    `The first step of migrate is ${step}, and ${standing({ done })}. If earlier steps were removed from the program, this database lacks their work, such as indexes. ` +
-    'Give the option startsAfter: the last removed step, or 0 if the first step needs none.'
-  );
 }
 
 /** Says how far the data have come. */

@@ -19,7 +19,6 @@ import type { MigrateOptions, MigrationResult, MigrationStep, MigrationSteps } f
 import {
   collectionPrefix,
   defaultName,
-  gapWarning,
   isStepNumber,
   type Lease,
   type MigrationState,
@@ -121,14 +120,9 @@ class Migration {
       throw invalid('migrate: was called by one of its own steps, and would wait for itself');
     const { signal, timeoutMs } = this.#options;
     const read = () => this.#read({ signal, timeoutMs });
-    let warning: string | undefined;
     for (let stored = await read().catch((error) => this.#explain(error)); ; stored = await this.#persist(read)) {
       const step = nextStep(stored.state, program);
       if (step === undefined) return { version: stored.state.done.at(-1) ?? 0, ran: this.#ran };
-      if (warning === undefined) {
-        warning = gapWarning(stored.state, program, step);
-        if (warning) process.emitWarning(warning, { type: 'FlotillaWarning', code: 'FLOTILLA_MIGRATION_GAP' });
-      }
       const lease = stored.state.begun?.lease;
       if (lease === undefined || (await this.#hasRunOut(lease, step, stored))) await this.#take(step, stored);
       // The next read tells of an abort.

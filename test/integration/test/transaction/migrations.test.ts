@@ -1,6 +1,6 @@
 import { TestCluster, userOf } from '@flotilla/test-harness';
 import type { MigrationProgress } from '@flotilla/transaction';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { intercepting, lostAnswer } from './faulty-channels.ts';
 import { never, pass, processOf } from './queue-processes.ts';
 
@@ -183,11 +183,9 @@ test('earlier programs start beside a compatible step that runs, has failed or i
   expect(state).toEqual({ done: [1, 2, 3, 4, 5], compatible: { 2: 0, 3: 2, 5: 0 } });
 });
 
-test('data that may lack removed steps are refused or warned of', async () => {
+test('data that may lack removed steps are refused', async () => {
   await using cluster = await TestCluster.start(1);
   const { client } = processOf(cluster, 'a');
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(nothing);
-  onTestFinished(() => warn.mockRestore());
   const start = (name: string, step: number, startsAfter?: number) =>
     cluster.run(client.migrate({ [step]: nothing }, { name, startsAfter }));
   await expect(start('a', 7, 6)).rejects.toThrow('starts after step 6, but the data have been through no step');
@@ -197,9 +195,6 @@ test('data that may lack removed steps are refused or warned of', async () => {
   await start('b', 6, 0);
   expect(await start('b', 9, 6)).toEqual({ version: 9, ran: [9] });
   await start('b', 9);
-  expect(warn).not.toHaveBeenCalled();
-  await start('a', 7);
-  await start('c', 7);
-  const warning = [expect.stringContaining('startsAfter'), expect.objectContaining({ code: 'FLOTILLA_MIGRATION_GAP' })];
-  expect(warn.mock.calls).toEqual([warning, warning]);
+  for (const name of ['a', 'c']) await expect(start(name, 7)).rejects.toThrow('give the option startsAfter');
+  expect(await start('c', 7, 0)).toEqual({ version: 7, ran: [7] });
 });
