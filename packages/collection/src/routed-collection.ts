@@ -23,7 +23,7 @@ import type { CollectionDependencies } from './collection-dependencies.ts';
 import { itemsOf, scanOptions } from './collection-view.ts';
 import { admittedItems } from './entries/admitted-items.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
-import { checkClearRange, refuseBound } from './entries/clear-range.ts';
+import { checkClearRange } from './entries/clear-range.ts';
 import { applyBatch, checkCondition, storedWrites } from './entries/collection-batch.ts';
 import { registerCollection } from './entries/collection-home.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
@@ -316,7 +316,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     checkOptions('clear', options, callOptions);
     const { signal, timeoutMs } = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const limits = { signal, timeoutMs };
-    const stored = this.#shape.storedRange(range, false, refuseBound);
+    const stored = this.#shape.storedRange(range);
     const where = clearSelectorOf(this.#shape, range);
     const check = checkOfKeys(this.#shape, range, limits);
     const refuseMisfit = misfitCheckOfKeys(this.#shape, range, stored);

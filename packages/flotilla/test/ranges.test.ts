@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
 import * as z from 'zod';
 import { type Change, type ChangeWithPrevious, type Database, open } from '../src/index.ts';
 import { collect } from './databases.ts';
@@ -21,13 +21,6 @@ const limits: readonly (readonly [Record<string, number>, number[]])[] = [
   [{ gte: 1, gt: 1, lt: 3 }, [2]],
   [{ gte: 3, lt: 2 }, []],
 ];
-
-/** Gives the texts of the warnings since its last call. */
-function hearWarnings(): () => string[] {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  return () => warn.mock.calls.splice(0).map(([text]) => String(text));
-}
 
 /** Three days of three tenants whose names begin alike. */
 async function visitsOf(name: string) {
@@ -98,19 +91,19 @@ test('comparisons limit the part behind equals by its value, in keys and in ever
   expect([await visits.by('down').count({ gt: 'red' }), await visits.count({ lte: 'red' })]).toEqual([3, 6]);
 });
 
-test('a bound that cannot work is refused, or warned of where a release has accepted it', async () => {
-  const heard = hearWarnings();
+test('a bound that cannot work is refused', async () => {
   const visits = await visitsOf('mistakes');
   await visits.createIndex('up', { on: ['tenant', 'at'] });
   const index = visits.by('up');
   const at = dateOf(2);
   expect(await index.count({ equals: 'red', start: ['red', at], end: ['red', dateOf(3)] })).toBe(1);
-  expect(heard()).toEqual([]);
   for (const name of ['start', 'after', 'end']) {
-    await index.count({ equals: 'red', [name]: at });
-    await index.count({ equals: 'red', [name]: at });
-    await visits.count({ equals: 'red', [name]: [2] });
-    expect(heard()).toEqual(Array(2).fill(expect.stringContaining(`${name} does not begin with`)));
+    await expect(index.count({ equals: 'red', [name]: at })).rejects.toMatchObject(
+      refusal(`${name} does not begin with`),
+    );
+    await expect(visits.count({ equals: 'red', [name]: [2] })).rejects.toMatchObject(
+      refusal(`${name} does not begin with`),
+    );
   }
   await expect(index.count({ equals: 'red', gte: at, lt: 5 })).rejects.toMatchObject(refusal('lt: expected a Date'));
   await expect(index.count({ equals: ['red', at], lt: 5 })).rejects.toMatchObject(refusal('none follows'));
@@ -118,32 +111,31 @@ test('a bound that cannot work is refused, or warned of where a release has acce
   const json = db.collection<{ at: string }>('json');
   await json.createIndex('at', { on: 'at' });
   await expect(json.by('at').count({ gte: at })).rejects.toMatchObject(refusal('are JSON'));
-  expect(heard()).toEqual([]);
   for (const name of ['equals', 'start', 'after', 'end']) {
-    await json.by('at').count({ [name]: at });
-    expect(heard()).toEqual([expect.stringContaining(`${name} cannot match: the values are JSON`)]);
+    await expect(json.by('at').count({ [name]: at })).rejects.toMatchObject(refusal('the values are JSON'));
   }
 });
 
-test('a bound beside the beginning of a text warns if it leaves nothing, or is no text', async () => {
-  const heard = hearWarnings();
+test('a bound beside the beginning of a text is refused if it leaves nothing, or is no text', async () => {
   const days = db.collection<{ tenant: string }>('beginnings', { values: 'structured' });
   await days.createIndex('tenant', { on: 'tenant' });
   for (const calls of [days, days.by('tenant')]) {
     await calls.count({ prefix: 'red/', after: '', end: '~' });
     await calls.count({ prefix: 'red/', start: 'red/2027-01', end: 'red/2027-02' });
-    expect(heard()).toEqual([]);
-    await calls.count({ prefix: 'red/', end: '2027-02' });
-    await calls.count({ prefix: 'red/', start: 'today' });
-    expect(heard()).toEqual(Array(2).fill(expect.stringContaining('excludes all entries.')));
+    await expect(calls.count({ prefix: 'red/', end: '2027-02' })).rejects.toMatchObject(
+      refusal('excludes all entries;'),
+    );
+    await expect(calls.count({ prefix: 'red/', start: 'today' })).rejects.toMatchObject(
+      refusal('excludes all entries;'),
+    );
   }
-  await days.by('tenant').count({ prefix: 'red', end: dateOf(1) });
-  await days.count({ equals: 'red', start: '2027-01' });
-  expect(heard()).toEqual(Array(2).fill(expect.stringContaining('excludes all entries or none')));
+  await expect(days.by('tenant').count({ prefix: 'red', end: dateOf(1) })).rejects.toMatchObject(
+    refusal('all entries or none'),
+  );
+  await expect(days.count({ equals: 'red', start: '2027-01' })).rejects.toMatchObject(refusal('all entries or none'));
 });
 
-test('Infinity in after warns exactly where it leaves entries that it was meant to skip', async () => {
-  const heard = hearWarnings();
+test('Infinity in after is refused exactly where it leaves entries that it was meant to skip', async () => {
   const after = ['red', Number.POSITIVE_INFINITY];
   const players = db.collection<{ team: string; score: number; at: Date; isFit: boolean }>('players', {
     values: 'structured',
@@ -153,11 +145,11 @@ test('Infinity in after warns exactly where it leaves entries that it was meant 
   await players.createIndex('best', { on: ['team', { path: 'score', descending: true }] });
   expect(await players.by('score').count({ after })).toBe(1);
   expect(await players.by('best').count({ equals: 'red', after })).toBe(1);
-  expect(heard()).toEqual([]);
-  await players.by('at').count({ after });
-  await players.by('isFit').page({ after, reverse: true });
-  await db.transaction((tx) => collect(tx.in(players).by('best').scan({ after })));
-  expect(heard()).toEqual(Array(3).fill(expect.stringContaining('{ gt: value }')));
+  await expect(players.by('at').count({ after })).rejects.toMatchObject(refusal('{ gt: value }'));
+  await expect(players.by('isFit').page({ after, reverse: true })).rejects.toMatchObject(refusal('{ gt: value }'));
+  await expect(db.transaction((tx) => collect(tx.in(players).by('best').scan({ after })))).rejects.toMatchObject(
+    refusal('{ gt: value }'),
+  );
 });
 
 test('a collection has a schema and a typed tuple key together', async () => {

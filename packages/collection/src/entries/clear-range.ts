@@ -40,8 +40,3 @@ export function refuseEmpty(what: string): never {
     `clear: got ${what}, which may delete more than was meant; leave an open bound out, and write clear() for all entries`,
   );
 }
-
-/** Refuses a `clear` with a bound of which a read would warn. */
-export function refuseBound(text: string): never {
-  throw invalid(`clear: ${text}`);
-}

@@ -29,15 +29,7 @@ import { outputOfRead, revisedOutput, withUnnamedParts } from '../values/value-r
 import { isSchema, outputOf, type SchemaResult, type ValueSchema } from '../values/value-schema.ts';
 import type { Entry } from './entry.ts';
 import type { Bound, KeyRange } from './key-range.ts';
-import {
-  compared,
-  equalParts,
-  type Span,
-  spanOfParts,
-  warnIfDisjoint,
-  warnIfOutside,
-  warnOfBound,
-} from './part-bounds.ts';
+import { compared, equalParts, refuseDisjoint, refuseOutside, type Span, spanOfParts } from './part-bounds.ts';
 import { formatVersion } from './version.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
@@ -222,8 +214,8 @@ export class CollectionShape<Value, Key> {
     return this.#encode(value);
   }
 
-  /** The stored keys that lie within all bounds. The start may lie behind the end. `warn` hears of a bound that does not do what it seems to. */
-  storedRange(range: KeyRange<Bound<Key>>, isReverse = false, warn = warnOfBound): StoredRange {
+  /** The stored keys that lie within all bounds. The start may lie behind the end. */
+  storedRange(range: KeyRange<Bound<Key>>, isReverse = false): StoredRange {
     const { after, end, prefix, start } = range;
     const isTuple = this.keyKind === 'tuple';
     const equal = equalParts(range, 'part');
@@ -237,8 +229,8 @@ export class CollectionShape<Value, Key> {
     });
     const keyOf = (name: string, bound: Bound<Key>): Uint8Array => {
       const key = this.storedKey(bound, name);
-      const check = isTuple || equal !== undefined ? warnIfOutside : warnIfDisjoint;
-      if (first !== undefined) check(first, name, key, () => `collection ${shown(this.name)}`, warn);
+      const check = isTuple || equal !== undefined ? refuseOutside : refuseDisjoint;
+      if (first !== undefined) check(first, name, key, () => `collection ${shown(this.name)}`);
       return key;
     };
     const lows = [within.start];

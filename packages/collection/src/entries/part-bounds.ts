@@ -1,4 +1,4 @@
-// What ranges of keys and of indexes share: `equals`, the comparisons of the next part, and the warning of bounds that cannot work.
+// What ranges of keys and of indexes share: `equals`, the comparisons of the next part, and the refusal of bounds that cannot work.
 import { types } from 'node:util';
 import { compareKeys } from '@flotilla/region';
 import { invalid, shown } from '../call-options.ts';
@@ -18,10 +18,6 @@ export const comparisons = ['gt', 'gte', 'lt', 'lte'] as const;
 
 /** No part begins with this byte, and only a longer last part goes on with it. */
 const behindParts = Uint8Array.of(0xff);
-
-/** The warnings that this process has given. The limit is for programs that make up the names of their collections. */
-const warned = new Set<string>();
-const maxWarnings = 1_000;
 
 /** The keys that have the parts of `key`, and maybe further ones. */
 export function spanOfParts(key: Uint8Array): Span {
@@ -92,36 +88,19 @@ export function isBeyondJson(field: unknown): boolean {
   return field !== null && (typeof field === 'object' || typeof field === 'bigint');
 }
 
-/** Warns of `start`, `after` or `end` at a key that lacks the first parts of the range. `place` names the collection or index. */
-export function warnIfOutside(
-  parts: Span,
-  name: string,
-  key: Uint8Array,
-  place: () => string,
-  warn = warnOfBound,
-): void {
+/** Refuses `start`, `after` or `end` at a key that lacks the first parts of the range. `place` names the collection or index. */
+export function refuseOutside(parts: Span, name: string, key: Uint8Array, place: () => string): void {
   if (compareKeys(key, parts.start) >= 0 && compareKeys(key, parts.end) < 0) return;
-  warn(
-    `In a range of ${place()}, ${name} does not begin with the values of equals or prefix, and so excludes all entries or none. ` +
-      'To limit what follows those values, write { equals, gte, lt }.',
+  throw invalid(
+    `in a range of ${place()}, ${name} does not begin with the values of equals or prefix, and so excludes all entries or none; ` +
+      'to limit what follows those values, write { equals, gte, lt }',
   );
 }
 
 /** The same for a `prefix` that is the beginning of a text. Programs write `after: ''` beside that, so only a bound that leaves nothing counts. */
-export function warnIfDisjoint(
-  beginning: Span,
-  name: string,
-  key: Uint8Array,
-  place: () => string,
-  warn = warnOfBound,
-): void {
+export function refuseDisjoint(beginning: Span, name: string, key: Uint8Array, place: () => string): void {
   if (name === 'end' ? compareKeys(key, beginning.start) >= 0 : compareKeys(key, beginning.end) < 0) return;
-  warn(`In a range of ${place()}, ${name} does not begin with the prefix, and so excludes all entries.`);
-}
-
-/** Warns once of a bound that does not do what it seems to. A read goes on, and `clear` refuses such a bound. */
-export function warnOfBound(text: string): void {
-  if (warned.has(text) || warned.size >= maxWarnings) return;
-  warned.add(text);
-  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_RANGE_BOUND' });
+  throw invalid(
+    `in a range of ${place()}, ${name} does not begin with the prefix, and so excludes all entries; write the prefix before it`,
+  );
 }

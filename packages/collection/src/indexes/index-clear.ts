@@ -8,7 +8,7 @@ import { admit, type BytePair } from '@flotilla/txn-client';
 import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
 import { callOptions, checkOptions, type CollectionCallOptions as Options, type ReadOptions } from '../call-options.ts';
 import type { CollectionDependencies } from '../collection-dependencies.ts';
-import { checkClearRange, refuseBound } from '../entries/clear-range.ts';
+import { checkClearRange } from '../entries/clear-range.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { indexWrites } from '../observed-calls.ts';
 import { checkOfRows, refuseMisfitOfRows } from '../rows/bound-kinds.ts';
@@ -63,7 +63,7 @@ export class ClearableIndexView<Value, Key>
       const reader = await this.#deps.snapshotReader(limits);
       const rows = await readyIndex(reader, this.#shape.name, this.#name);
       const prefixField = asked === bounds ? 'prefix' : 'equals';
-      const range = await rowRange(reader, rows, this.#shape, asked, false, prefixField, refuseBound);
+      const range = await rowRange(reader, rows, this.#shape, asked, false, prefixField);
       await refuseMisfitOfRows(reader, this.#shape, rows, bounds, range);
       await checkOfRows(this.#shape, rows, bounds, prefixField, limits)?.(false);
       const target = { rows, range, fields: wholeFieldsOf(asked) };

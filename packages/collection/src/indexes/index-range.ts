@@ -6,16 +6,14 @@ import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import {
   compared,
-  comparisons,
   equalParts,
   isBeyondJson,
   kindOf,
   partsIn,
+  refuseDisjoint,
+  refuseOutside,
   type Span,
   spanOfParts,
-  warnIfDisjoint,
-  warnIfOutside,
-  warnOfBound,
 } from '../entries/part-bounds.ts';
 import type { KindCheck } from '../rows/bound-kinds.ts';
 import type { WholeIndexRange, WholeIndexValue } from './index-calls.ts';
@@ -53,7 +51,7 @@ export function wholeFieldsOf({ prefix }: Pick<WholeIndexRange, 'prefix'>): read
 }
 
 /**
- * The rows that lie within all bounds. `prefixField` names the prefix in errors. `warn` hears of a bound that does not do what it seems to.
+ * The rows that lie within all bounds. `prefixField` names the prefix in errors.
  *
  * @throws {TransactionError} with code `invalidArgument`.
  */
@@ -64,7 +62,6 @@ export async function rowRange<Key>(
   range: WholeIndexRange<Key>,
   isReverse: boolean,
   prefixField: string,
-  warn = warnOfBound,
 ): Promise<RowRange> {
   const { after, end, prefix, start } = range;
   const { name, on, unique } = rows.index;
@@ -74,10 +71,7 @@ export async function rowRange<Key>(
     const misfit = shape.hasJsonValues ? fields.find(isBeyondJson) : undefined;
     if (misfit === undefined) return fields;
     const cause = `the values are JSON, so no field is ${kindOf(misfit)}; give a number or a string, as the field is stored`;
-    // No release has accepted the comparisons.
-    if (comparisons.some((one) => one === field)) throw invalid(`${field}: in ${place()} ${cause}`);
-    warn(`In a range of ${place()}, ${field} cannot match: ${cause}.`);
-    return fields;
+    throw invalid(`${field}: in ${place()} ${cause}`);
   };
   const keyOf = (field: string, bound: unknown, mayHaveKey: boolean): Uint8Array => {
     const parts = partsIn(bound);
@@ -108,7 +102,7 @@ export async function rowRange<Key>(
   const boundOf = async (field: string, bound: unknown): Promise<Uint8Array> => {
     const key = await placeOf(field, bound);
     const isText = equal === undefined && typeof partsIn(bound)[0] === 'string';
-    if (prefix !== undefined) (isText ? warnIfDisjoint : warnIfOutside)(whole, field, key, place, warn);
+    if (prefix !== undefined) (isText ? refuseDisjoint : refuseOutside)(whole, field, key, place);
     return key;
   };
   const lows = [within.start];
@@ -131,19 +125,14 @@ export async function rowRange<Key>(
   };
   // A range that stays within the value does not mean to skip it: `Infinity` is the top of a descending field.
   if (skippedEnd === undefined || compareKeys(stored.end, skippedEnd) <= 0) return stored;
-  return { ...stored, inspect: (found) => warnIfUnskipped(found, skippedEnd, place, warn) };
+  return { ...stored, inspect: (found) => refuseUnskipped(found, skippedEnd, place) };
 }
 
-/** `Infinity` does skip numbers and strings in an ascending field, and programs that rely on that get no warning. */
-function warnIfUnskipped(
-  rows: readonly { readonly key: Uint8Array }[],
-  end: Uint8Array,
-  place: () => string,
-  warn: typeof warnOfBound,
-): void {
+/** `Infinity` does skip numbers and strings in an ascending field, and programs may rely on that. */
+function refuseUnskipped(rows: readonly { readonly key: Uint8Array }[], end: Uint8Array, place: () => string): void {
   if (!rows.some(({ key }) => compareKeys(key, end) < 0)) return;
-  warn(
-    `In a range of ${place()}, after ends with Infinity, which skips no dates or booleans, and nothing in a descending field. ` +
-      'To skip a value of the field before, write { gt: value }.',
+  throw invalid(
+    `in a range of ${place()}, after ends with Infinity, which skips no dates or booleans, and nothing in a descending field; ` +
+      'to skip a value of the field before, write { gt: value }',
   );
 }

@@ -10,7 +10,7 @@ import { invalid, type ReadOptions, shown } from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import type { Comparisons } from '../entries/key-range.ts';
-import { comparisons, isBeyondJson, kindOf, partsIn, warnOfBound } from '../entries/part-bounds.ts';
+import { comparisons, isBeyondJson, kindOf, partsIn } from '../entries/part-bounds.ts';
 import { conditionIn } from './where.ts';
 
 /** Follows the first read of a call, and warns of bounds of the wrong kind. It never fails the call. */
@@ -367,4 +367,15 @@ function misfitText(place: string, name: string, given: string, part: string, st
     `In a range of ${place}, ${name} has ${given} where ${part} is stored as ${stored}, and so excludes all such entries or none. ` +
     'Give each value in its place, and as it is stored.'
   );
+}
+
+/** The warnings that this process has given. The limit is for programs that make up the names of their collections. */
+const warned = new Set<string>();
+const maxWarnings = 1_000;
+
+/** Warns once of a limit whose kind the stored data lack. A read goes on, and `clear` refuses such a limit. */
+function warnOfBound(text: string): void {
+  if (warned.has(text) || warned.size >= maxWarnings) return;
+  warned.add(text);
+  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_RANGE_BOUND' });
 }
