@@ -65,10 +65,13 @@ describe('an application', () => {
   it('changes nodes when one fails, and keeps what it knows when all do', async () => {
     const first = await startNode();
     const second = await startNode({ nodes: [first.address] });
+    await vi.waitUntil(() => first.node.status().peers.length === 1, patience);
     const client = open({ nodes: [first.address, '127.0.0.1:1'] });
     await client.register({ name: 'shop.cart', instanceId: 'cart-1', address: '10.0.0.5:9000' });
     const watch = client.watch('shop.cart');
     await watch.next();
+    // Nodes pass a write on after they have answered it.
+    await vi.waitUntil(() => [...second.node.apps()].some(({ appid }) => appid === 'shop.cart'), patience);
     await first.stop();
     expect(
       await write(second.address, 'register', { hostname: 'cart-2', status: '1', addrs: 'grpc://b:1' }),
