@@ -56,7 +56,7 @@ const startLimitMs = 60_000;
 export async function start(place: Place, logger: Logger): Promise<Running> {
   const directories = directoriesOf(place);
   if (place.subject === 'embedded') {
-    const db = await open(directories[0]);
+    const db = await open(directories[0]!);
     return { db, nodes: [], stop: () => db.close() };
   }
   const signal = AbortSignal.timeout(startLimitMs);

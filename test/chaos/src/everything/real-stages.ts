@@ -59,7 +59,7 @@ function basicsOf({ runtime }: Site) {
 
 async function openDatabase(directory: string | undefined, site: Site): Promise<RealStage> {
   const { open } = await importPackage();
-  const database = await open(directory, { archive: site.archive });
+  const database = await open(directory ?? ':memory:', site.archive === undefined ? {} : { archive: site.archive });
   return {
     ...basicsOf(site),
     connect: async () => clientOf('the database', database),

@@ -62,7 +62,8 @@ async function readAll(db: Database): Promise<[string, KeyState][]> {
 }
 
 const { connect, open } = await importPackage();
-const db = await (way === 'open' ? open : connect)(where, { timeoutMs: 60_000 });
+const options = { timeoutMs: 60_000 };
+const db = await (way === 'open' ? open(where, options) : connect(where, options));
 if (job !== 'read') {
   await Promise.all([
     ...Array.from({ length: rawWriters }, (_, writer) => writeRawKeys(db, writer)),
