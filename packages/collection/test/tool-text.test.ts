@@ -186,3 +186,12 @@ test('a write is judged by the entries that are there, also beside a damaged one
   for (const typed of ['{ at: 1970-01-01T00:00:00.000Z }', '{"at":{"$date":"1970-01-01"}}'])
     expect(decodeStructured(contentOfText(typed, dated.values))).toEqual({ at: new Date(0) });
 });
+
+test('a typed integer is refused if its neighbours would match too', () => {
+  for (const sign of ['=', '!=', '>', '<=']) {
+    expect(() => whereOfTexts([`author${sign}1500000000000000121`])).toThrow('write 1500000000000000121n');
+  }
+  for (const value of ['9007199254740991', '1500000000000000121n', '"1500000000000000121"']) {
+    expect(() => whereOfTexts([`author=${value}`])).not.toThrow();
+  }
+});

@@ -65,6 +65,11 @@ function testOf(sign: string, text: string): unknown {
     throw invalid('join comparisons with "and", write "or" as anyOf({ a: 1 }, { b: 2 }), or put the value in quotes');
   }
   if (sign === '^=') return startsWith(isQuoted ? (valueOfText(text) as string) : text);
+  if (/^-?[1-9]\d*$/.test(text) && !Number.isSafeInteger(Number(text))) {
+    throw invalid(
+      `a number of so many digits would be compared as rounded; write ${text}n for a bigint of structured values, or put a text in quotes`,
+    );
+  }
   const isTime = looksLikeTime(text);
   const field = (
     isQuoted || text === 'null' ? valueOfText(text) : isTime ? dateOfText(text) : fieldOfText(text)
