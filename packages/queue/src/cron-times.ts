@@ -10,14 +10,15 @@ export interface CronTimes {
 }
 
 /** @throws {TransactionError} with code `invalidArgument`. */
-export function checkedTimes(times: ScheduleTimes): CronTimes {
+export function checkedTimes(times: ScheduleTimes): ScheduleTimes {
   checkOptions('schedule', times, { cron: true, timeZone: true });
-  const { cron, timeZone = 'UTC' } = times ?? {};
+  const { cron, timeZone } = times ?? {};
   // Croner takes a text with a colon for a date.
   if (typeof cron !== 'string' || cron.length > limits.maxCronLength || cron.includes(':')) {
     throw invalid(`cron: must be a pattern such as '0 3 * * *', got ${shown(cron)}`);
   }
-  if (!isTimeZone(timeZone)) throw invalid(`timeZone: must be a name such as 'Europe/Berlin', got ${shown(timeZone)}`);
+  if (timeZone !== undefined && !isTimeZone(timeZone))
+    throw invalid(`timeZone: must be a name such as 'Europe/Berlin', got ${shown(timeZone)}`);
   return { cron, timeZone };
 }
 

@@ -107,7 +107,7 @@ export interface JobList<Value> extends PromiseLike<ListedJob<Value>[]>, AsyncIt
 export interface ScheduleTimes {
   /** A cron pattern of five fields, or of six with the seconds first. */
   readonly cron: string;
-  /** A name such as `Europe/Berlin`; `UTC` unless given. */
+  /** A name such as `Europe/Berlin`. Without it a schedule keeps its stored zone, and a new one has `UTC`. */
   readonly timeZone?: string | undefined;
 }
 

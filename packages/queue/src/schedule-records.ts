@@ -8,7 +8,7 @@
 // One transaction adds an occurrence's job and rewrites the schedule, so of all workers that try only one commits.
 import { invalid, shown } from '@flotilla/collection';
 import { type CronTimes, occurrenceAfter } from './cron-times.ts';
-import type { Schedule } from './queue-calls.ts';
+import type { Schedule, ScheduleTimes } from './queue-calls.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
 import { dueMsAt, firstPlaceAt, idAt, isPlace, parseRecord, positionOf, prefixOf } from './queue-records.ts';
@@ -37,11 +37,17 @@ export interface Occurrences {
  * Writes nothing if the schedule is stored as given. An overdue occurrence is not lost. Where the times change, its job is added now and
  * with the former value, since the new value may be meant for the new times alone.
  */
-export async function writeSchedule(edit: QueueEdit, name: string, times: CronTimes, content: Buffer): Promise<void> {
+export async function writeSchedule(
+  edit: QueueEdit,
+  name: string,
+  given: ScheduleTimes,
+  content: Buffer,
+): Promise<void> {
   const [stored, storedContent] = await Promise.all([
     edit.read<StoredSchedule>(prefixOf.schedule + name),
     edit.values.get(prefixOf.scheduleValue + name),
   ]);
+  const times = { cron: given.cron, timeZone: given.timeZone ?? stored?.timeZone ?? 'UTC' };
   const hasSameTimes = stored?.cron === times.cron && stored.timeZone === times.timeZone;
   if (hasSameTimes && storedContent !== undefined && content.equals(storedContent)) return;
   const comingMs = occurrenceAfter(times, edit.timeMs);

@@ -112,3 +112,14 @@ test('a job tells the first occurrence that it stands for, in every attempt and 
   expect([job?.scheduledAt, ...told]).toEqual(Array(5).fill(nextAt));
   expect(await cluster.run(queue.counts())).toEqual({ ...empty, failed: 1 });
 });
+
+test('a schedule keeps its zone until another is given', async () => {
+  await using cluster = await TestCluster.start(1);
+  const { queue } = processOf(cluster, 'client');
+  const zones: unknown[] = [];
+  for (const timeZone of [undefined, 'Asia/Tokyo', undefined, 'UTC']) {
+    await cluster.run(queue.schedule('nightly', { cron: '0 3 * * *', timeZone }, 'report'));
+    zones.push((await cluster.run(queue.schedules()))[0]?.timeZone);
+  }
+  expect(zones).toEqual(['UTC', 'Asia/Tokyo', 'Asia/Tokyo', 'UTC']);
+});
