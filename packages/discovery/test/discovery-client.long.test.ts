@@ -76,7 +76,10 @@ describe('an application', () => {
     expect(
       await write(second.address, 'register', { hostname: 'cart-2', status: '1', addrs: 'grpc://b:1' }),
     ).toMatchObject({ code: 0 });
-    expect(idsOf((await watch.next()).value)).toEqual(['cart-1', 'cart-2']);
+    // The client fetches the list anew from the second node, which may answer before or after that write.
+    let { value } = await watch.next();
+    if (idsOf(value).join() === 'cart-1' && !value.isStale) ({ value } = await watch.next());
+    expect(idsOf(value)).toEqual(['cart-1', 'cart-2']);
     await second.stop();
     expect((await watch.next()).value).toMatchObject({ isStale: true, instances: [{}, {}] });
   });

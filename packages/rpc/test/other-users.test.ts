@@ -52,7 +52,7 @@ describe.skipIf(process.platform !== 'linux')('the owner of a connection', () =>
 
   test('is not root for a client that has gone, and not that of the same ports at another address', async () => {
     const { accepted, client } = await (await listen('127.0.0.1'))();
-    const { localAddress, localPort, remotePort } = accepted;
+    const { localAddress = '', localPort = 0, remotePort = 0 } = accepted;
     const owners = new SocketOwners();
     expect(await owners.ownerOf({ localAddress, localPort, remotePort, remoteAddress: '127.0.0.9' })).toBe('elsewhere');
     client.destroy();
