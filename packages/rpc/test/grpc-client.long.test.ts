@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http2';
+import { createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
@@ -7,7 +7,7 @@ import type { CallFailure } from '../src/call-outcome.ts';
 import { frameOf } from '../src/grpc/grpc-message.ts';
 import { grpcStatus } from '../src/grpc/grpc-status.ts';
 import { type OpenGrpcOptions, openGrpc } from '../src/grpc/open-grpc.ts';
-import { echo, runtime, servers } from './echo-service.ts';
+import { echo, runtime, serveByOurs, servers } from './echo-service.ts';
 
 async function connect(address: string, options: Partial<OpenGrpcOptions> = {}) {
   const { signal } = new AbortController();
@@ -69,19 +69,17 @@ describe.each(servers)('with the server of %s', (_name, serve) => {
   test("a call beyond the server's limit of streams waits, and has not been sent if it is given up", async () => {
     const seen: string[] = [];
     const client = await connect((await serve(seen, { 'grpc.max_concurrent_streams': 1 })).address);
-    const [first, second] = [new AbortController(), new AbortController()];
-    const hanging = client.call(echo.single, 'hang', first);
-    const waiting = client.call(echo.single, 'never', second);
+    const givenUp = new AbortController();
+    const { events, heard } = listener();
+    const open = client.open(echo.each, events);
+    const waiting = client.call(echo.single, 'never', givenUp);
     const last = client.call(echo.single, 'last');
-    await until(() => seen.includes('hang'));
-    second.abort();
-    first.abort();
-    expect(await Promise.all([hanging, waiting, last])).toMatchObject([
-      { type: 'broken' },
-      { type: 'notSent' },
-      { response: 'last' },
-    ]);
-    expect(seen.sort()).toEqual(['cancelled', 'hang', 'last']);
+    open.write('first');
+    await until(() => heard.messages.length > 0);
+    givenUp.abort();
+    open.end();
+    expect(await Promise.all([waiting, last])).toMatchObject([{ type: 'notSent' }, { response: 'last' }]);
+    expect(seen).toEqual(['last']);
   });
 
   test('a call ends at its timeout', async () => {
@@ -153,8 +151,22 @@ test('a call whose connection is lost may have taken effect', async () => {
   expect(await lost).toMatchObject({ type: 'broken' });
 });
 
+// The server of `node:http2`, and so that of grpc-js, still counts a stream whose reset comes in one read with the next request.
+test('a call that is given up makes room for one that waits', async () => {
+  const seen: string[] = [];
+  const client = await connect((await serveByOurs(seen, { 'grpc.max_concurrent_streams': 1 })).address);
+  const givenUp = new AbortController();
+  const hanging = client.call(echo.single, 'hang', givenUp);
+  const last = client.call(echo.single, 'last');
+  await until(() => seen.includes('hang'));
+  givenUp.abort();
+  expect(await Promise.all([hanging, last])).toMatchObject([{ type: 'broken' }, { response: 'last' }]);
+  expect(seen.sort()).toEqual(['cancelled', 'hang', 'last']);
+});
+
 test("a proxy's error page is a refusal, and a server without a table of headers is understood", async () => {
-  const proxy = createServer({ settings: { headerTableSize: 0 } }).on('stream', (stream, headers) => {
+  const proxy = createServer({ settings: { headerTableSize: 0 } });
+  proxy.on('stream', (stream: ServerHttp2Stream, headers) => {
     if (headers['page'] !== undefined) {
       stream.respond({ ':status': Number(headers['page']) });
       stream.end('<h1>Sorry</h1>');
