@@ -91,10 +91,12 @@ describe.skipIf(!hasOpenssl)('a client that offers HTTP/2 and HTTP/1.1, as Traef
       const stream = session.request({ ':method': 'POST', ':path': '/v3/watch' });
       stream.end(JSON.stringify({ create_request: { key } }));
       const lines = createInterface({ input: stream })[Symbol.asyncIterator]();
-      expect(JSON.parse((await lines.next()).value)).toMatchObject({ result: { created: true } });
+      expect(JSON.parse((await lines.next()).value ?? '')).toMatchObject({ result: { created: true } });
       const before = await endedWatches();
       await ask(session, { ':path': '/v3/kv/put' }, { key, value: btoa('new') });
-      expect(JSON.parse((await lines.next()).value).result.events).toMatchObject([{ kv: { value: btoa('new') } }]);
+      expect(JSON.parse((await lines.next()).value ?? '').result.events).toMatchObject([
+        { kv: { value: btoa('new') } },
+      ]);
       stream.destroy();
       await until(async () => (await endedWatches()) === before + 1);
     });
