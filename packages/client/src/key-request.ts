@@ -1,5 +1,6 @@
 import { type kvrpcpb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import { isForTransactions } from '@flotilla/region';
+import { unpooled } from '@flotilla/runtime/internal';
 import { weightOf } from './admission/call-weight.ts';
 import { RejectedError } from './client-error.ts';
 import type { RegionRequest } from './region-request.ts';
@@ -61,5 +62,5 @@ export function keyResultOf(
   { name, isWrite }: Pick<RegionRequest<Request, Response>, 'name' | 'isWrite'>,
 ): Uint8Array | undefined {
   if (error !== '') throw new RejectedError(`${name}: ${error}`);
-  return isWrite || notFound === true ? undefined : value;
+  return isWrite || notFound === true ? undefined : value && unpooled(value);
 }

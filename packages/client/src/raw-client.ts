@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import type { flotillapb } from '@flotilla/protocol';
 import { copyBytes, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
+import { unpooled } from '@flotilla/runtime/internal';
 import type { Items } from './batch-cutter.ts';
 import type { CallOptions } from './call-deadline.ts';
 import { InvalidArgumentError } from './client-error.ts';
@@ -46,7 +47,7 @@ export interface RawClient {
    * consistent in itself; pairs of different answers may be of different times.
    */
   scan(range?: ScanRange, options?: ScanOptions): AsyncIterable<Pair>;
-  /** The same pairs in arrays as the regions answer, which is faster for many. */
+  /** The same pairs in arrays as the regions answer, which is faster for many. The pairs of an array may share their memory. */
   scanPages(range?: ScanRange, options?: ScanOptions): AsyncIterable<Pair[]>;
   /** The values of keys, in the keys' order. Rejects with the first error. */
   getMany(keys: readonly Uint8Array[], options?: BatchOptions): Promise<(Uint8Array | undefined)[]>;
@@ -228,7 +229,8 @@ class RoutingRawClient implements RawClient {
 }
 
 async function* pairsOf(pages: AsyncIterable<readonly Pair[]>): AsyncGenerator<Pair> {
-  for await (const page of pages) yield* page;
+  for await (const page of pages)
+    for (const { key, value } of page) yield { key: unpooled(key), value: unpooled(value) };
 }
 
 function checkKey(key: Uint8Array, config: RawClientConfig): void {

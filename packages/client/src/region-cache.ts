@@ -1,5 +1,6 @@
 import { metapb } from '@flotilla/protocol';
 import { epochOf, isEpochStale, isSameEpoch, RegionTree } from '@flotilla/region';
+import { withOwnBytes } from '@flotilla/runtime';
 
 /** A region as the client knows it. */
 export interface CachedRegion {
@@ -54,7 +55,7 @@ export class RegionCache {
     const overlapping = this.#tree.overlapping(region.startKey, region.endKey);
     if (overlapping.some((other) => epochOf(other.region).version > epoch.version)) return false;
     if (known === undefined && this.#tree.size - overlapping.length >= this.#capacity) this.clear();
-    this.#tree.replace({ region, leader });
+    this.#tree.replace({ region: withOwnBytes(region), leader });
     return true;
   }
 

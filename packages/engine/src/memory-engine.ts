@@ -1,4 +1,5 @@
 import { copyBytes } from '@flotilla/runtime';
+import { unpooled } from '@flotilla/runtime/internal';
 import { walk } from './byte-map.ts';
 import { DiskWork } from './disk-work.ts';
 import type {
@@ -63,7 +64,7 @@ export class MemoryEngine extends TreeReader<Uint8Array> implements Engine {
     this.#checkWritable();
     const operation = this.diskWork.begin();
     try {
-      if (consumed.count > 0) this.disk.write(consumed);
+      if (consumed.count > 0) this.disk.write(withUnpooledBytes(consumed));
       if (options.sync) await this.disk.sync();
     } catch (error) {
       this.#hasFailed = true;
@@ -98,6 +99,16 @@ export class MemoryEngine extends TreeReader<Uint8Array> implements Engine {
     checkAttached(this.disk, this.#generation);
     if (this.#hasFailed) throw new EngineError('engineFailed', 'an earlier write failed; open the engine again');
   }
+}
+
+/** The disk keeps the bytes of a batch for as long as their keys exist. */
+function withUnpooledBytes(batch: OperationBatch): OperationBatch {
+  const own = new OperationBatch();
+  batch.replay({
+    put: (key, value) => own.put(unpooled(key), unpooled(value)),
+    delete: (key) => own.delete(unpooled(key)),
+  });
+  return own;
 }
 
 function checkAttached(disk: MemoryDisk, generation: number): void {

@@ -11,6 +11,7 @@ export { Line, type Link } from './line.ts';
 export type { AskConnection } from './links.ts';
 export { type OptionAdvice, optionChecksWith, optionsFlawOf, unknownOption } from './option-check.ts';
 export { asOverloaded, inheritOverload, isOverloaded, type Overload, textOfRepetitionFailure } from './overload.ts';
+export { copyToOwnBuffer, unpooled } from './own-bytes.ts';
 export { keepPrivate } from './private-directory.ts';
 export { isAbortSignal, isBuiltInError, isPlainObject, isUrl, viewInThisRealm } from './realms.ts';
 export { followWaits, noteWait } from './request-waits.ts';

@@ -1,12 +1,31 @@
+// A slice of Buffer's pool keeps all 64 KiB of that pool alive, and a decoded field keeps the whole message that came from the network.
+//
+// Invariant: bytes that are kept beyond a request, or given to a program, have memory of their own.
 import { types } from 'node:util';
 import { isPlainObject } from './realms.ts';
 
-/** A copy of bytes, of the same class: a `Buffer` for a `Buffer`, and a plain `Uint8Array` otherwise. */
+/** V8 keeps an array of up to this many bytes in its heap, where a copy is cheaper than a look at the array's `buffer`. */
+const inHeapBytes = 64;
+
+/** A copy of bytes in memory of its own, and of the same class: a `Buffer` for a `Buffer`, and a plain `Uint8Array` otherwise. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
-  return Buffer.isBuffer(bytes) ? copyToBuffer(bytes) : new Uint8Array(bytes);
+  return Buffer.isBuffer(bytes) ? copyToOwnBuffer(bytes) : new Uint8Array(bytes);
 }
 
-/** As `Buffer.from(bytes)`, which takes twice as long for a short value, because it first finds out what it was given. */
+/** A copy in a `Buffer` that is no slice of the pool. */
+export function copyToOwnBuffer(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
+/** The bytes themselves if they fill nearly all of their memory, and otherwise a copy that does. */
+export function unpooled(bytes: Uint8Array): Uint8Array {
+  const { length } = bytes;
+  return length > inHeapBytes && bytes.buffer.byteLength <= length + length / 8 ? bytes : copyBytes(bytes);
+}
+
+/** A copy in the pool, for bytes that are soon dropped. `Buffer.from(bytes)` takes twice as long for a short value. */
 export function copyToBuffer(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafe(bytes.length);
   copy.set(bytes);

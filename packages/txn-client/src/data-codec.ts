@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { isReservedKey } from '@flotilla/region';
 import { copyToBuffer, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
+import { copyToOwnBuffer } from '@flotilla/runtime/internal';
 import { TransactionConfigError } from './config.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -19,7 +20,7 @@ export interface DataCodec<Data> {
 }
 
 /** Keys and values as bytes. The caller gets copies, since buffered writes and scans go on using the originals. */
-const bytesCodec: DataCodec<Uint8Array> = { decode: copyToBuffer };
+const bytesCodec: DataCodec<Uint8Array> = { decode: copyToOwnBuffer };
 
 /** Keys and values as text. */
 const textCodec: DataCodec<string> = {

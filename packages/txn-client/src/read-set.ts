@@ -1,6 +1,7 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isReservedRange, keyText, successorOf } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
+import { unpooled } from '@flotilla/runtime/internal';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import type { ReadRange } from './claimed-keys.ts';
@@ -10,6 +11,7 @@ import { refusalOf } from './prewriter.ts';
 import type { ByteRange } from './range-scan.ts';
 import { type PlacedKey, routable, without } from './region-requests.ts';
 import { eachBatch } from './side-by-side.ts';
+import { pooledKeys } from './write-buffer.ts';
 
 /** How far a scan has come. The scan keeps this up to date, since a caller may commit without ending the scan. */
 export interface ScanProgress {
@@ -52,7 +54,7 @@ export class ReadSet {
   readonly #scans: ScanProgress[] = [];
 
   addKey(key: Uint8Array): this {
-    this.#keys.set(keyText(key), { key, isOverwritten: false });
+    this.#keys.set(keyText(key), { key: this.#keys.size < pooledKeys ? key : unpooled(key), isOverwritten: false });
     return this;
   }
 

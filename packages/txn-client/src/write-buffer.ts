@@ -1,4 +1,5 @@
 import { keyText } from '@flotilla/region';
+import { unpooled } from '@flotilla/runtime/internal';
 import type { TransactionConfig } from './config.ts';
 import type { ByteRange } from './range-scan.ts';
 import { SortedNames } from './sorted-names.ts';
@@ -11,6 +12,9 @@ export interface BufferedWrite {
   /** The key's `keyText`, if the writer has that already. */
   readonly name?: string;
 }
+
+/** A transaction keeps so many keys in Buffer's pool, which saves short ones a copy. Each may keep 64 KiB alive. */
+export const pooledKeys = 16;
 
 type Limits = Pick<TransactionConfig, 'maxKeyBytes' | 'maxValueBytes' | 'maxTransactionBytes' | 'maxTransactionKeys'>;
 
@@ -61,7 +65,8 @@ export class WriteBuffer {
     }
     const name = knownName ?? keyText(key);
     const before = this.#writes.get(name);
-    const write = { key, value };
+    const write =
+      this.#writes.size < pooledKeys ? { key, value } : { key: unpooled(key), value: value && unpooled(value) };
     const bytes = this.#bytes + sizeOf(write) - (before === undefined ? 0 : sizeOf(before));
     if (bytes > maxTransactionBytes || (before === undefined && this.#writes.size >= maxTransactionKeys)) {
       throw tooManyWrites(this.#limits);

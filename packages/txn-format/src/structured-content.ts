@@ -1,9 +1,4 @@
-// A structured value is CBOR (RFC 8949) behind the tag 55799, "self-described CBOR". The tag's three bytes begin no UTF-8 text, so
-// that tools can tell such a value from JSON. The other tags are registered ones:
-//
-//   1 Date    2, 3 bigint    64–86 typed arrays    258 Set    259 Map    21066 RegExp    (a Buffer is a byte string without a tag)
-import { copyToBuffer } from '@flotilla/runtime';
-import { viewInThisRealm } from '@flotilla/runtime/internal';
+import { copyToOwnBuffer, viewInThisRealm } from '@flotilla/runtime/internal';
 import { type DecodeOptions, type EncodeOptions, Token, Tokenizer, Type } from 'cborg';
 import { decode, encode, TAG_DATE_EPOCH, uint8ArrayEncoder } from 'cborg/extended';
 
@@ -29,7 +24,7 @@ const encoding: EncodeOptions = {
 class BufferTokenizer extends Tokenizer {
   override next(): Token {
     const token = super.next();
-    return token.type === Type.bytes ? new Token(Type.bytes, copyToBuffer(token.value), token.encodedLength) : token;
+    return token.type === Type.bytes ? new Token(Type.bytes, copyToOwnBuffer(token.value), token.encodedLength) : token;
   }
 }
 

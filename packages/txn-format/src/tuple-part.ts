@@ -8,7 +8,9 @@
 //   6 false, 7 true
 //
 // A string is UTF-8. Only the rows of an index can have half of a surrogate pair, which takes three bytes as a character would (WTF-8).
+
 import { keyText } from '@flotilla/region';
+import { copyToOwnBuffer } from '@flotilla/runtime/internal';
 
 /** One part of a tuple. */
 export type TuplePart = string | number | bigint | boolean | Uint8Array;
@@ -147,7 +149,7 @@ export function decodePart(bytes: Buffer, from: number, type: number): { part: T
     while (end >= 0 && bytes[end + 1] === 0xff) end = bytes.indexOf(0, end + 2);
     if (end < 0) return undefined;
     const content = Buffer.from(bytes.toString('latin1', from, end).replaceAll('\0\xff', '\0'), 'latin1');
-    return { part: type === tag.string ? content.toString() : content, end: end + 1 };
+    return { part: type === tag.string ? content.toString() : copyToOwnBuffer(content), end: end + 1 };
   }
   if (type === tag.number && from + 8 <= bytes.length) return { part: readNumber(bytes, from), end: from + 8 };
   if (type !== tag.negative && type !== tag.bigint) return undefined;

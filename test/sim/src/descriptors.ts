@@ -18,7 +18,7 @@ export const descriptors: Fault = async (context, random) => {
   excused.add(node);
   trace.note(`${node.name} cannot open one of ${tables} tables`);
   disk.faults = { ...before, isUnreadable: (key) => (crc32(key, salt) % 1009) % tables === 0 };
-  await pass(context, random.integer(100, plan.gapMs / plan.timeScale));
+  await pass(context, (random.fraction() * plan.gapMs) / plan.timeScale);
   disk.faults = { ...disk.faults, isUnreadable: undefined };
   trace.note(`${node.name} can open its tables again`);
   const { fatal } = node;

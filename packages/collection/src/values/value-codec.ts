@@ -1,6 +1,5 @@
 import { types } from 'node:util';
-import { copyToBuffer } from '@flotilla/runtime';
-import { utf8TextFrom } from '@flotilla/runtime/internal';
+import { copyToOwnBuffer, utf8TextFrom } from '@flotilla/runtime/internal';
 import { TransactionError, toBytes } from '@flotilla/txn-client';
 import { decodeStructured, isStructured } from '@flotilla/txn-format';
 import { invalid, shown, shownKind } from '../call-options.ts';
@@ -95,7 +94,7 @@ export function textOf(bytes: Uint8Array, what: 'key' | 'value', from = 0): stri
 
 /** A copy of the bytes from a position on. */
 export function copyFrom(bytes: Uint8Array, from: number): Buffer {
-  return copyToBuffer(bytes.subarray(from));
+  return copyToOwnBuffer(bytes.subarray(from));
 }
 
 function encodeBy(codec: ValueCodec, value: unknown): Uint8Array {

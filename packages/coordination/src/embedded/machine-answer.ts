@@ -1,4 +1,5 @@
 import { coordinationpb, WireError } from '@flotilla/protocol';
+import { withOwnBytes } from '@flotilla/runtime';
 import { BackendError, type BackendErrorCode } from '../backend/backend-error.ts';
 
 const { ErrorCode } = coordinationpb;
@@ -29,7 +30,7 @@ export function readAnswer(bytes: Uint8Array): coordinationpb.Answer {
     if (cause instanceof WireError) throw new BackendError('unavailable', 'the answer cannot be read', { cause });
     throw cause;
   }
-  if (answer.error === undefined) return answer;
+  if (answer.error === undefined) return withOwnBytes(answer);
   const { code, message, revision } = answer.error;
   throw new BackendError(codes.get(code) ?? 'invalidArgument', message, revision > 0n ? { revision } : {});
 }

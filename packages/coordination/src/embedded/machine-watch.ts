@@ -101,7 +101,7 @@ export class MachineWatch extends ClosableIterator<WatchUpdate> implements Watch
       this.#position ??= await this.#start;
       if (this.#isEnded) break;
       const step = await this.#nextStep();
-      if (step?.type === 'piece') this.#takeIn(etcdserverpb.WatchResponse.decode(step.bytes));
+      if (step?.type === 'piece') this.#takeIn(withOwnBytes(etcdserverpb.WatchResponse.decode(step.bytes)));
       if (step?.type !== 'lost') continue;
       this.#unsubscribe();
       if (step.error !== undefined) throw step.error;

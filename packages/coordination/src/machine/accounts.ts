@@ -1,5 +1,6 @@
 import { authpb, coordinationpb } from '@flotilla/protocol';
 import type { MachineBatch } from '@flotilla/raftstore';
+import { withOwnBytes } from '@flotilla/runtime';
 import { type TextRange, textRangeOf } from './key-index.ts';
 import { MachineError } from './machine-error.ts';
 import { accountsKey, roleKey, userKey } from './record-key.ts';
@@ -308,14 +309,14 @@ export class Accounts {
 
   #putUser(name: string, user: authpb.User, batch: MachineBatch, endsLogins: boolean): void {
     const before = this.#users.get(name)?.loginRevision ?? 0;
-    const record = { user, loginRevision: endsLogins ? this.#state.revision + 1 : before };
+    const record = { user: withOwnBytes(user), loginRevision: endsLogins ? this.#state.revision + 1 : before };
     this.#users.set(name, record);
     batch.put(userKey(name), coordinationpb.UserRecord.encode(record));
   }
 
   #putRole(role: authpb.Role, batch: MachineBatch): void {
     const name = textOfName(role.name);
-    this.#roles.set(name, role);
+    this.#roles.set(name, withOwnBytes(role));
     batch.put(roleKey(name), authpb.Role.encode(role));
   }
 }

@@ -1,6 +1,7 @@
 import { etcdserverpb, WireError } from '@flotilla/protocol';
 import type { MachineReader, MachineSubscription } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
+import { withOwnBytes } from '@flotilla/runtime';
 import type { MvccStore } from './mvcc-store.ts';
 import type { HistoryEvent } from './recent-history.ts';
 import { SinglePiece } from './single-piece.ts';
@@ -137,7 +138,7 @@ export class WatchHub {
 
 function decodeRequest(payload: Uint8Array): etcdserverpb.WatchCreateRequest | undefined {
   try {
-    return etcdserverpb.WatchCreateRequest.decode(payload);
+    return withOwnBytes(etcdserverpb.WatchCreateRequest.decode(payload));
   } catch (error) {
     if (error instanceof WireError) return undefined;
     throw error;

@@ -1,5 +1,6 @@
 import { mvccpb } from '@flotilla/protocol';
 import type { MachineBatch } from '@flotilla/raftstore';
+import { unpooled } from '@flotilla/runtime/internal';
 import { type KeyHistory, keyOf, type TextRange, textOf, type Version } from './key-index.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import type { FoundKey } from './range-selection.ts';
@@ -108,7 +109,7 @@ export class WriteTransaction {
       version: change.version,
       lease: change.lease,
       bytes: change.record.length,
-      record: change.record,
+      record: unpooled(change.record),
     };
     const previous = history.isEmpty ? undefined : history.last;
     if (previous !== undefined) this.#store.leases.detach(previous.lease, history.key);

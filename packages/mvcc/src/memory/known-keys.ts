@@ -1,4 +1,5 @@
 import { ByteRing, type Clock, TransientMap } from '@flotilla/runtime';
+import { unpooled } from '@flotilla/runtime/internal';
 import type { TransactionLimits } from '../limits.ts';
 import type { KeyState, KnownKey } from '../records/key-state.ts';
 import type { RegionView } from '../region-storage.ts';
@@ -87,8 +88,18 @@ export class KnownKeys {
     }
     if (lock !== undefined) {
       if (this.#locked.size >= knownLocks) this.#locked.clear();
-      if (lock.length <= maxLockBytes)
-        this.#locked.set(name, { regionId, term, version, commit, rollback, form, lock, writePosition, writeBytes });
+      if (lock.length > maxLockBytes) return;
+      this.#locked.set(name, {
+        regionId,
+        term,
+        version,
+        commit,
+        rollback,
+        form,
+        lock: unpooled(lock),
+        writePosition,
+        writeBytes,
+      });
       return;
     }
     const entry = this.#recent.get(name);

@@ -2,7 +2,7 @@ import { putApplyState, putRegionState, type WriteBatch } from '@flotilla/engine
 import { type errorpb, type metapb, raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
 import { type ConfChange, decodeConfChange, type Entry } from '@flotilla/raft';
 import { epochOf, findPeer, isKeyInRegion, isSameEpoch } from '@flotilla/region';
-import { assert, nextTurn, type Timers } from '@flotilla/runtime';
+import { assert, nextTurn, type Timers, withOwnBytes } from '@flotilla/runtime';
 import type { CommandResult } from '../command-result.ts';
 import { callResponse } from '../machine/call-answer.ts';
 import { machineNotSplitOff } from '../machine/machine-check.ts';
@@ -136,7 +136,9 @@ export class RegionApplier {
   }
 
   #applyCommand(entry: Entry, request: raft_cmdpb.RaftCmdRequest, batch: WriteBatch): AppliedEntry | UnfinishedEntry {
-    if (request.adminRequest !== undefined) return this.#applyAdmin(entry, request, request.adminRequest, batch);
+    // Regions keep the keys of a split or a merge for good.
+    if (request.adminRequest !== undefined)
+      return this.#applyAdmin(entry, request, withOwnBytes(request.adminRequest), batch);
     if (epochOfRequest(request).version !== epochOf(this.#region).version) {
       return this.#refuse(entry, this.#epochNotMatch());
     }

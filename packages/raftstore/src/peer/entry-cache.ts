@@ -1,5 +1,8 @@
 import type { Entry } from '@flotilla/raft';
 import { assert } from '@flotilla/runtime';
+import { unpooled } from '@flotilla/runtime/internal';
+
+const dropped: Entry = { type: 'normal', index: 0, term: 0, data: new Uint8Array(0) };
 
 /**
  * The newest entries of one region's log, for the core, which reads what followers still need.
@@ -12,6 +15,7 @@ export class EntryCache {
   #entries: Entry[] = [];
   #front = 0;
   #bytes = 0;
+  #unpooledIndex = 0;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -57,6 +61,16 @@ export class EntryCache {
     this.#shrink();
   }
 
+  /** Gives the entries up to `index`, which are applied, memory of their own. A region that comes to rest keeps them for good. */
+  unpoolThrough(index: number): void {
+    for (let at = this.#front; at < this.#entries.length; at += 1) {
+      const entry = this.#entries[at] as Entry;
+      if (entry.index > index) break;
+      if (entry.index > this.#unpooledIndex) this.#entries[at] = { ...entry, data: unpooled(entry.data) };
+    }
+    this.#unpooledIndex = index;
+  }
+
   /** Drops the oldest entries while there is too much, none above `persistedIndex`. */
   trim(persistedIndex: number): void {
     for (let entry = this.#entries[this.#front]; entry !== undefined; entry = this.#entries[this.#front]) {
@@ -75,6 +89,8 @@ export class EntryCache {
   }
 
   #drop(entry: Entry): void {
+    // The slot stays until the array shrinks, and must not keep the payload alive.
+    this.#entries[this.#front] = dropped;
     this.#front += 1;
     this.#bytes -= entry.data.length;
   }

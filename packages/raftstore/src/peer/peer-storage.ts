@@ -146,6 +146,7 @@ export class PeerStorage implements RaftStorage {
    */
   applied(index: number): void {
     this.#cache.dropThrough(Math.min(index - keptAppliedEntries, this.#persistedIndex));
+    this.#cache.unpoolThrough(index);
   }
 
   /** Queues the replacement of the whole log by a snapshot that ends at `index`. */

@@ -1,4 +1,5 @@
 import { type eraftpb, type metapb, raft_serverpb } from '@flotilla/protocol';
+import { withOwnBytes } from '@flotilla/runtime';
 
 /** The contents of a snapshot, as its message tells them. */
 export interface SnapshotContent {
@@ -17,7 +18,7 @@ export function readSnapshotContent(message: eraftpb.Message): SnapshotContent |
 export function decodeSnapshotContent(data: Uint8Array): SnapshotContent | undefined {
   try {
     const { region, meta } = raft_serverpb.RaftSnapshotData.decode(data);
-    return region === undefined || meta === undefined ? undefined : { region, meta };
+    return region === undefined || meta === undefined ? undefined : { region: withOwnBytes(region), meta };
   } catch {
     // Bytes from the network that are no snapshot: the sender is told, by the refusal, to make another.
     return undefined;

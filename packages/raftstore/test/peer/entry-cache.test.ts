@@ -21,6 +21,15 @@ describe('EntryCache', () => {
     expect(cache.byteLength).toBe(30);
   });
 
+  it('keeps no message alive by an applied entry', () => {
+    const cache = new EntryCache(1_000);
+    const message = new Uint8Array(100_000).fill(7);
+    cache.append(entries(1, 3, 1).map((entry) => ({ ...entry, data: message.subarray(0, 100) })));
+    cache.unpoolThrough(2);
+    expect([1, 2, 3].map((index) => cache.get(index)?.data.buffer.byteLength)).toEqual([100, 100, 100_000]);
+    expect(cache.get(1)).toEqual({ type: 'normal', index: 1, term: 1, data: message.slice(0, 100) });
+  });
+
   it('drops the oldest first, and none whose write is under way', () => {
     const cache = new EntryCache(50);
     cache.append(entries(1, 10, 1));

@@ -14,6 +14,7 @@ import {
   toWireEntry,
 } from '@flotilla/raft';
 import { assert } from '@flotilla/runtime';
+import { unpooled } from '@flotilla/runtime/internal';
 import { decodeJson, encodeJson, encodeNumber, layoutKeys, replicatedLayoutVersion } from '../data-layout.ts';
 import { encodeMember } from './member-record.ts';
 import { replayChanges, stateRange } from './state-changes.ts';
@@ -164,7 +165,8 @@ export class MemberLog implements RaftStorage {
     }
     this.#setHardState(batch, state, lastIndex);
     await this.#engine.write(batch, { sync: mustSync });
-    for (const { entries } of works) this.#memory.append(entries);
+    for (const { entries } of works)
+      this.#memory.append(entries.map((entry) => ({ ...entry, data: unpooled(entry.data) })));
   }
 
   /** Replaces log and state by a snapshot, in one synced write. */
