@@ -105,7 +105,7 @@ function contend(
 function count(scene: RushScene, work: () => Promise<unknown>, most?: number): Promise<number> {
   const body = async (counters: Counters, tx: WholeCollectionCalls) => {
     const entries = await counters.count();
-    await work();
+    await tx.outside(work);
     tx.in(scene.databaseOf(0).collection('rush-aside')).put('count', entries);
     return 0;
   };
