@@ -2,6 +2,7 @@
 
 import { observed, observeMethods, subjectOf } from '@flotilla/client/internal';
 import type { Runtime } from '@flotilla/runtime';
+import { optionsFlawOf } from '@flotilla/runtime/internal';
 import type { FenceHolder, SnapshotReader } from '@flotilla/txn-client';
 import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
 import { invalid, shown } from './call-options.ts';
@@ -147,7 +148,10 @@ export class DatabaseTransaction<Data> extends ClientTransaction<Data> implement
   }
 
   /** An update or increment that nobody has awaited belongs to the commit, as a put does. */
-  override commit(): Promise<void> {
+  override commit(): Promise<void>;
+  override commit(options?: unknown): Promise<void> {
+    const flaw = optionsFlawOf(options, {});
+    if (flaw !== undefined) return Promise.reject(invalid(`commit: ${flaw}`));
     if (this.#updates === undefined || this.#updates.isEmpty) return super.commit();
     return this.#updates.finish().then(
       () => super.commit(),

@@ -89,7 +89,8 @@ export {
   testConfig,
 } from './coordinator/config.ts';
 export { CoordinationMetrics } from './coordinator/coordination-metrics.ts';
-export { Coordinator, type CoordinatorOptions, create } from './coordinator/coordinator.ts';
+export { Coordinator, create } from './coordinator/coordinator.ts';
+export type { CoordinatorOptions } from './coordinator/coordinator-options.ts';
 export { type CoordinatedCluster, coordinatorOver } from './coordinator/coordinator-over.ts';
 export {
   acquireLock,

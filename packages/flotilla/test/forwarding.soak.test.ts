@@ -22,7 +22,7 @@ async function startCluster(count: number, certs?: string) {
   const cluster = closedAfterTest(await ProcessCluster.create({ programs, scheduler: 'inside', nodeOptions }));
   for (const node of cluster.members.slice(0, count)) cluster.spawn(node);
   const addresses = cluster.plans.map(({ listen }) => listen);
-  await using db = await waitUntil('a cluster', () => connect(addresses[0], { certs, timeoutMs }));
+  await using db = await waitUntil('a cluster', () => connect(addresses.slice(0, 1), { certs, timeoutMs }));
   await db.ready({ replicas: count });
   return { addresses, cluster };
 }

@@ -70,12 +70,16 @@ test('the calls of keys, transactions and queues refuse what is no option of the
   await invalid(limits, (o) => notes.page({}, o));
   await invalid(limits, (o) => mails.add(1, o));
   await invalid(limits, (o) => mails.counts(o));
+  for (const call of [mails.list, mails.failed]) await invalid({}, async (o) => Reflect.apply(call, mails, [{}, o]));
   await invalid({ ...limits, attempts: 2, isolation: 'serializable' }, (o) => db.transaction(async () => {}, o));
   const tx = await invalid(limits, (o) => db.begin(o));
   await invalid({ waitMs: 1_000 }, (o) => tx.getForUpdate('k', o));
   await invalid({ reverse: true }, async (o) => collect(tx.scan(o)));
+  await invalid({}, async (o) => Reflect.apply(tx.scan, tx, [{}, o]));
   await invalid({}, async (o) => Reflect.apply(tx.put, tx, ['k', 'v', o]));
   await typeError(limits, (o) => tx.rollback(o));
+  const other = await db.begin();
+  await invalid({}, (o) => Reflect.apply(other.commit, other, [o]));
   const view = (await invalid({ agoMs: 0 }, (o) => db.snapshot(o))).in(notes);
   await invalid({}, (o) => Reflect.apply(view.get, view, ['k', o]));
   await typeError(limits, (o) => db.close(o));
@@ -117,6 +121,8 @@ test('the calls of coordination refuse what is no option of theirs', async () =>
   const parts = { backend, runtime: createSystemRuntime({ logger: silentLogger }) };
   await invalid({ key: Buffer.from('k') }, (o) => backend.range(o));
   await invalid(limits, (o) => backend.leases(o));
+  const put = { type: 'put', key: Buffer.from('k'), lease: 1n } as const;
+  await expect(backend.transact({ compare: [], success: [put] })).rejects.toThrow("Did you mean 'leaseId'?");
   await validation(limits, (o) => new AtomicCounter('n', parts).add(1n, o));
   await validation(limits, (o) => new Barrier('b', parts).wait(o));
   const participant = await validation(limits, (o) => new DoubleBarrier('d', 1, parts).enter(o));

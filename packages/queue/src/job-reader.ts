@@ -57,8 +57,9 @@ export class JobReader<Value> {
     }, options);
   }
 
-  async failed(range?: FailedRange): Promise<FailedJob<Value>[]> {
+  async failed(range?: FailedRange, options?: unknown): Promise<FailedJob<Value>[]> {
     checkRange('failed', range, failedOptions);
+    checkOptions('failed', options, {});
     const { after, limit = limits.defaultListedJobs, signal, timeoutMs } = range ?? {};
     const afterId = after === undefined ? '' : checkedId(after);
     const read = async (edit: QueueEdit) => this.#describe(edit, await failedJobs(edit, afterId, limit));
@@ -70,8 +71,9 @@ export class JobReader<Value> {
     });
   }
 
-  async *pages(range: JobRange | undefined): AsyncGenerator<ListedJob<Value>> {
+  async *pages(range: JobRange | undefined, options?: unknown): AsyncGenerator<ListedJob<Value>> {
     checkJobRange(range);
+    checkOptions('list', options, {});
     let after = range?.after;
     for (let left = range?.limit ?? Number.POSITIVE_INFINITY; left > 0; left -= limits.listPageJobs) {
       const page = await this.page({ ...range, after, limit: Math.min(left, limits.listPageJobs) });
@@ -81,8 +83,9 @@ export class JobReader<Value> {
     }
   }
 
-  async page(range: JobRange | undefined): Promise<ListedJob<Value>[]> {
+  async page(range: JobRange | undefined, options?: unknown): Promise<ListedJob<Value>[]> {
     checkJobRange(range);
+    checkOptions('list', options, {});
     const { after = 'waiting:', limit = limits.defaultListedJobs, signal, state, timeoutMs } = range ?? {};
     const first = stateNames.findIndex((name) => after.startsWith(`${name}:`));
     const states = stateNames.slice(first).filter((name) => state === undefined || name === state);

@@ -168,20 +168,21 @@ export class StoredQueue<Value> implements Queue<Value> {
     return awaitDrained(this.#store, options);
   }
 
-  list(range?: JobRange): JobList<Value> {
+  list(range?: JobRange, options?: unknown): JobList<Value> {
     let page: Promise<ListedJob<Value>[]> | undefined;
     return {
       // biome-ignore lint/suspicious/noThenProperty: a list is meant to be awaited.
       then: (onJobs, onError) => {
-        page ??= observeAs(this, 'list', listCalls.page, [], () => this.#reader.page(range));
+        page ??= observeAs(this, 'list', listCalls.page, [], () => this.#reader.page(range, options));
         return page.then(onJobs, onError);
       },
-      [Symbol.asyncIterator]: () => observeAs(this, 'list', listCalls.items, [], () => this.#reader.pages(range)),
+      [Symbol.asyncIterator]: () =>
+        observeAs(this, 'list', listCalls.items, [], () => this.#reader.pages(range, options)),
     };
   }
 
-  failed(range?: FailedRange): Promise<FailedJob<Value>[]> {
-    return this.#reader.failed(range);
+  failed(range?: FailedRange, options?: unknown): Promise<FailedJob<Value>[]> {
+    return this.#reader.failed(range, options);
   }
 
   async retry(id: string, options?: Options): Promise<boolean> {

@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { compareKeys, keyText, prefixEnd, successorOf } from '@flotilla/region';
 import { type KnownOptions, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
+import { optionsFlawOf } from '@flotilla/runtime/internal';
 import { type Condition, matcherOf, type Totals } from '@flotilla/txn-format/internal';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
@@ -111,8 +112,9 @@ export class ViewReader<Data> implements ReadView<Data> {
     return pairs.map((pair) => pair && this.#codec.decode(pair.value));
   }
 
-  scan(options?: ScanOptions): AsyncGenerator<Pair<Data>> {
-    return this.scanOwn(ownScanOptions(options));
+  scan(options?: ScanOptions): AsyncGenerator<Pair<Data>>;
+  scan(options?: ScanOptions, further?: unknown): AsyncGenerator<Pair<Data>> {
+    return this.scanOwn(ownScanOptions(options, further));
   }
 
   /** Scans by options that `ownScanOptions` has made. */
@@ -290,8 +292,8 @@ export class ViewReader<Data> implements ReadView<Data> {
 }
 
 /** The options of a scan as they are when it is called. Its generator reads them only when the first pair is asked for. */
-export function ownScanOptions(options: ScanOptions | undefined): ScanOptions {
-  const flaw = rangeFlawOf(options, scanOptions);
+export function ownScanOptions(options: ScanOptions | undefined, further?: unknown): ScanOptions {
+  const flaw = rangeFlawOf(options, scanOptions) ?? optionsFlawOf(further, {});
   if (flaw !== undefined) throw new TransactionError('invalidArgument', `scan: ${flaw}`);
   const { end, limit, prefix, reverse, start } = options ?? {};
   return withOwnBytes({ end, limit, reverse, start, ...(prefix !== undefined && { prefix }) });

@@ -76,8 +76,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return this.#reads.view().getMany(keys, options);
   }
 
-  scan(options?: ScanOptions): AsyncGenerator<Pair<Data>> {
-    return this.#scan(ownScanOptions(options));
+  scan(options?: ScanOptions): AsyncGenerator<Pair<Data>>;
+  scan(options?: ScanOptions, further?: unknown): AsyncGenerator<Pair<Data>> {
+    return this.#scan(ownScanOptions(options, further));
   }
 
   async *#scan(options: ScanOptions): AsyncGenerator<Pair<Data>> {

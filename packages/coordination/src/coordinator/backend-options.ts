@@ -26,6 +26,12 @@ export const checkOptionsOf = {
   watch: optionCheck<OptionsOf<'watch'>>('backend.watch', { signal: true }),
 };
 
+const checkTransaction = optionCheck<TransactionRequest>('backend.transact', {
+  compare: true,
+  success: true,
+  failure: true,
+});
+
 /** The checks of the requests of a backend's calls, most of whose fields are options too. */
 export const checkRequestOf = {
   range: optionCheck<RangeRequest>('backend.range', {
@@ -50,7 +56,12 @@ export const checkRequestOf = {
     keepLease: true,
   }),
   delete: optionCheck<DeleteRequest>('backend.delete', { ...keys, previous: true }),
-  transact: optionCheck<TransactionRequest>('backend.transact', { compare: true, success: true, failure: true }),
+  transact(request: unknown): void {
+    checkTransaction(request);
+    const { failure = [], success = [] } = (request ?? {}) as Partial<TransactionRequest>;
+    for (const { type, ...fields } of [...success, ...failure])
+      checkRequestOf[type === 'transaction' ? 'transact' : type]?.(fields);
+  },
   grantLease: optionCheck<LeaseRequest>('backend.grantLease', { ttlMs: true, leaseId: true, endsWithProcess: true }),
   watch: optionCheck<WatchRequest>('backend.watch', { ...keys, startRevision: true, previous: true, ignore: true }),
 };

@@ -2,7 +2,7 @@ import { type CloseOptions, createPinoLogger, createSystemRuntime, type Runtime 
 import { type CloseWaits, type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
 import type { Registry } from 'prom-client';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
-import { ConfigCenter, type ConfigCenterOptions } from '../config-center/config-center.ts';
+import { ConfigCenter } from '../config-center/config-center.ts';
 import { ClosedError, withCoordinationErrors } from '../coordination-error.ts';
 import { DistributedLock } from '../lock/distributed-lock.ts';
 import { Election } from '../lock/election.ts';
@@ -11,25 +11,14 @@ import { createServiceRegistry } from '../registry/backend-service-registry.ts';
 import type { ServiceRegistry } from '../registry/service-registry.ts';
 import { type BackendSessions, sessionsOf } from '../session/backend-sessions.ts';
 import { inBackground } from '../session/session.ts';
-import { type CoordinationConfig, type PartialCoordinationConfig, resolveCoordinationConfig } from './config.ts';
+import { type CoordinationConfig, resolveCoordinationConfig } from './config.ts';
 import { CoordinationCalls } from './coordination-calls.ts';
 import { CoordinationMetrics } from './coordination-metrics.ts';
-import { checkCoordinatorOptions } from './coordinator-checks.ts';
+import { type CoordinatorOptions, checkCoordinatorOptions } from './coordinator-options.ts';
 import { ObservedBackend } from './observed-backend.ts';
 import { observeMethods } from './observed-methods.ts';
-import { type BackendChoice, openBackend } from './open-backend.ts';
+import { openBackend } from './open-backend.ts';
 import { RetryPolicy } from './retry-policy.ts';
-
-/** The options of a coordinator: any field of its configuration, the choice of its backend, and its dependencies. */
-export interface CoordinatorOptions
-  extends PartialCoordinationConfig,
-    BackendChoice,
-    Pick<ConfigCenterOptions, 'schemas' | 'encryptionKeys'> {
-  /** Clock, timers, random numbers and logger; those of this process unless given, with a log of `logLevel` on standard error. */
-  readonly runtime?: Runtime | undefined;
-  /** Where metrics are registered, if they are enabled; a registry of its own unless given. */
-  readonly metricsRegistry?: Registry | undefined;
-}
 
 /**
  * Service registry, locks and configuration over one backend.

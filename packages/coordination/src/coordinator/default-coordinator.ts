@@ -12,7 +12,8 @@ import type { Registration } from '../registry/registration.ts';
 import type { ConnectionOptions, DiscoverOptions, RegistryCallOptions } from '../registry/registry-options.ts';
 import type { ServiceList, ServiceRegistration } from '../registry/service-info.ts';
 import type { RegisterOptions } from '../registry/service-registry.ts';
-import { type Coordinator, type CoordinatorOptions, create } from './coordinator.ts';
+import { type Coordinator, create } from './coordinator.ts';
+import type { CoordinatorOptions } from './coordinator-options.ts';
 
 /**
  * Functions for programs that need one coordinator: it is made by the first call and closed by `close`, after which the next call

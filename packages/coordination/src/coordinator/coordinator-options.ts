@@ -1,8 +1,26 @@
-import type { KnownOptions } from '@flotilla/runtime';
+import type { KnownOptions, Runtime } from '@flotilla/runtime';
 import { optionsFlawOf } from '@flotilla/runtime/internal';
-import { type CoordinationConfig, CoordinationConfigError, defaultConfig, type TlsConfig } from './config.ts';
-import type { CoordinatorOptions } from './coordinator.ts';
-import type { ClusterChoice } from './open-backend.ts';
+import type { Registry } from 'prom-client';
+import type { ConfigCenterOptions } from '../config-center/config-center.ts';
+import {
+  type CoordinationConfig,
+  CoordinationConfigError,
+  defaultConfig,
+  type PartialCoordinationConfig,
+  type TlsConfig,
+} from './config.ts';
+import type { BackendChoice, ClusterChoice } from './open-backend.ts';
+
+/** The options of a coordinator: any field of its configuration, the choice of its backend, and its dependencies. */
+export interface CoordinatorOptions
+  extends PartialCoordinationConfig,
+    BackendChoice,
+    Pick<ConfigCenterOptions, 'schemas' | 'encryptionKeys'> {
+  /** Clock, timers, random numbers and logger; those of this process unless given, with a log of `logLevel` on standard error. */
+  readonly runtime?: Runtime | undefined;
+  /** Where metrics are registered, if they are enabled; a registry of its own unless given. */
+  readonly metricsRegistry?: Registry | undefined;
+}
 
 const besideConfig: KnownOptions<Omit<CoordinatorOptions, keyof CoordinationConfig>> = {
   dataDirectory: true,
