@@ -13,7 +13,6 @@ import { type BytePair, type ClientTransaction, type SnapshotReader, Transaction
 import { isUnimplemented } from '@flotilla/txn-client/internal';
 import { type Condition, encodeCondition } from '@flotilla/txn-format/internal';
 import { type CollectionCallOptions, shown } from '../call-options.ts';
-import { isEmptyBound, refuseEmpty } from '../entries/clear-range.ts';
 import { type ClearOrder, clearedPages } from '../entries/cleared-pages.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { scanEntries, visitEntries } from '../entries/entry-ranges.ts';
@@ -21,6 +20,7 @@ import { mismatchIn } from '../entries/index-mismatch.ts';
 import { freshReader, learnOfPageWrites, withinTime } from '../entries/timed-call.ts';
 import { writeFencesOf } from '../entries/write-fence.ts';
 import { conditionIn, type Selector, selectorOf, type ValueShape } from '../rows/where.ts';
+import { isEmptyBound, refuseEmpty } from './clear-range.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 
 /** An entry for a transaction to look at. One with a `commitTs` has its value, and is to go unless it has changed. */

@@ -1,9 +1,9 @@
 // A bound that is missing by mistake must not make `clear` delete everybody's entries.
 import { unknownOption } from '@flotilla/runtime/internal';
 import { callOptions, checkRange, invalid, shown } from '../call-options.ts';
+import { boundOptions } from '../entries/collection-shape.ts';
+import { equalParts } from '../entries/part-bounds.ts';
 import { whereOption } from '../rows/where.ts';
-import { boundOptions } from './collection-shape.ts';
-import { equalParts } from './part-bounds.ts';
 
 const clearOptions = { ...callOptions, ...boundOptions, ...whereOption };
 
