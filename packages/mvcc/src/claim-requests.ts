@@ -44,6 +44,8 @@ export async function answerClaim(request: Request, steps: RegionSteps): Promise
       if (!part.place.isHeld) await within(runtime.timers, request.waitMs, part.place.turn);
       response = part.place.isHeld ? await awaitLocks(request, claim, part, steps) : create();
     }
+    // The client asks again in the region that has the keys now, and would not release a place in this line.
+    if (response.regionError?.epochNotMatch !== undefined) claims.end(claim);
     if (claims.hasFollowers(claim)) claim.noteInTheWay();
     const isOverruled = claim.state === 'overruled' || undefined;
     const isAborted = steps.notes.isAbortOrdered(claim.age) || undefined;

@@ -346,6 +346,28 @@ test('a claim whose region is split lets its waiting writers go on when its run 
   await cluster.run(written, 200);
 });
 
+test('a claim that gets its turn after a split leaves the line of its former region to the next one', async () => {
+  await using own = await TestCluster.start(1);
+  const pause = Promise.withResolvers<void>();
+  const add = (name: string, isSlow: boolean) => {
+    const client = own.createTransactionClient(name);
+    return client.transaction(async (tx) => {
+      const before = Number((await tx.get('z')) ?? 0);
+      if (isSlow) await (tx.attempt === 1 ? own.clock.timers.sleep(1_000) : pause.promise);
+      tx.put('z', `${before + 1}`);
+    });
+  };
+  const holding = add('holder', true);
+  await own.sleep(100);
+  await own.run(add('first', false));
+  await own.sleep(1_000);
+  const waiting = [add('second', false), add('third', false)];
+  await own.sleep(50);
+  await own.orders.split(clusterKeyOf(Buffer.from('m')));
+  pause.resolve();
+  await own.run(Promise.all([holding, ...waiting]), 250);
+});
+
 test('a claim in the process of its store waits for a lock, and does not ask again at once', async () => {
   await using own = await TestCluster.start(1, { fastPath: 'embedded' });
   let claims = 0;
