@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/runtime';
-import { inheritOverload } from '@flotilla/runtime/internal';
+import { inheritOverload, optionChecksWith } from '@flotilla/runtime/internal';
 import { BackendError, isBackendError } from './backend/backend-error.ts';
 
 /**
@@ -140,3 +140,6 @@ export async function withCoordinationErrors<T>(action: string, call: () => Prom
     throw callerError(error, action);
   }
 }
+
+/** Makes the check of the options of a call that rejects with a `CoordinationError`. */
+export const optionCheck = optionChecksWith((message) => new ValidationError(message));

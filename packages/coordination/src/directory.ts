@@ -5,9 +5,9 @@ export {
   ConflictError,
   ConnectionError,
   CoordinationError,
+  optionCheck,
   ValidationError,
 } from './coordination-error.ts';
-export { optionCheck } from './option-check.ts';
 export { createMemberPicker, LoadBalanceStrategy } from './registry/balancer/balancing-strategy.ts';
 export type { Member, MemberPicker } from './registry/balancer/member.ts';
 export type { ServiceChannel } from './registry/balancer/service-channel.ts';

@@ -6,8 +6,7 @@ import type { CallOptions, CoordinationBackend } from '../backend/coordination-b
 import type { KeyRange, KeyValue } from '../backend/key-value.ts';
 import { stepOptions } from '../backend/step-options.ts';
 import type { RangeRequest } from '../backend/transaction.ts';
-import { ValidationError, withCoordinationErrors } from '../coordination-error.ts';
-import { optionCheck } from '../option-check.ts';
+import { optionCheck, ValidationError, withCoordinationErrors } from '../coordination-error.ts';
 import { type ConfigCenterConfig, resolveConfigCenterConfig } from './config.ts';
 import { type ConfigDiff, diffVersions } from './config-diff.ts';
 import { ConfigLayout } from './config-layout.ts';

@@ -1,7 +1,6 @@
 import { assert } from '@flotilla/runtime';
 import type { ZodType } from 'zod';
-import { ValidationError } from '../coordination-error.ts';
-import { optionCheck } from '../option-check.ts';
+import { optionCheck, ValidationError } from '../coordination-error.ts';
 import type { ConfigCallOptions, ConfigSetOptions } from './config-options.ts';
 import { parseConfigValue } from './config-schema.ts';
 import type { ConfigValue } from './config-value.ts';

@@ -3,10 +3,9 @@ import { type CloseWaits, type Closing, closeOptionCheck, SingleClose } from '@f
 import type { Registry } from 'prom-client';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
 import { ConfigCenter } from '../config-center/config-center.ts';
-import { ClosedError, withCoordinationErrors } from '../coordination-error.ts';
+import { ClosedError, optionCheck, withCoordinationErrors } from '../coordination-error.ts';
 import { DistributedLock } from '../lock/distributed-lock.ts';
 import { Election } from '../lock/election.ts';
-import { optionCheck } from '../option-check.ts';
 import { createServiceRegistry } from '../registry/backend-service-registry.ts';
 import type { ServiceRegistry } from '../registry/service-registry.ts';
 import { type BackendSessions, sessionsOf } from '../session/backend-sessions.ts';

@@ -2,8 +2,7 @@ import { assert } from '@flotilla/runtime';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { OperationResult } from '../backend/transaction.ts';
 import { callScope, callsWithin, type ScopeOptions, scopeOptions } from '../call-scope.ts';
-import { ConflictError, withCoordinationErrors } from '../coordination-error.ts';
-import { optionCheck } from '../option-check.ts';
+import { ConflictError, optionCheck, withCoordinationErrors } from '../coordination-error.ts';
 import { pauseAfterConflict } from '../persistent-call.ts';
 import { type LineOptions, lineName } from './line-options.ts';
 

@@ -1,7 +1,6 @@
 import { namingCaller } from '@flotilla/client/internal';
 import { callScope, type ScopeOptions, scopeOptions } from '../call-scope.ts';
-import { ConflictError, withCoordinationErrors } from '../coordination-error.ts';
-import { optionCheck } from '../option-check.ts';
+import { ConflictError, optionCheck, withCoordinationErrors } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { awaitChange } from './await-change.ts';
 import { type LineOptions, lineName } from './line-options.ts';

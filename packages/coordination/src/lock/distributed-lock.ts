@@ -1,7 +1,6 @@
 import { assert, type CloseOptions, onceAborted, untilAborted } from '@flotilla/runtime';
 import type { ScopeOptions } from '../call-scope.ts';
-import { ValidationError } from '../coordination-error.ts';
-import { optionCheck } from '../option-check.ts';
+import { optionCheck, ValidationError } from '../coordination-error.ts';
 import { HeldLock } from './held-lock.ts';
 import { HoldKeeper } from './hold-keeper.ts';
 import type { PlaceKind } from './line-layout.ts';

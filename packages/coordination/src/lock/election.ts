@@ -1,8 +1,7 @@
 import { assert, type CloseOptions, utf8TextOf } from '@flotilla/runtime';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { ScopeOptions } from '../call-scope.ts';
-import { ValidationError } from '../coordination-error.ts';
-import { optionCheck } from '../option-check.ts';
+import { optionCheck, ValidationError } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { awaitChange, eventsOf } from './await-change.ts';
 import { HoldKeeper } from './hold-keeper.ts';

@@ -4,8 +4,7 @@ import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { Operation, RangeResult, TransactionRequest } from '../backend/transaction.ts';
 import { callScope, callsWithin, type ScopeOptions, scopeOptions } from '../call-scope.ts';
-import { ConflictError, callerError, withCoordinationErrors } from '../coordination-error.ts';
-import { optionCheck } from '../option-check.ts';
+import { ConflictError, callerError, optionCheck, withCoordinationErrors } from '../coordination-error.ts';
 import { pauseAfterConflict } from '../persistent-call.ts';
 
 /** The keys, as the body of a software transaction reads and writes them. Reads see the transaction's own writes. */

@@ -1,5 +1,5 @@
 import { closeOptionCheck } from '@flotilla/runtime/internal';
-import { optionCheck } from '../option-check.ts';
+import { optionCheck } from '../coordination-error.ts';
 import type {
   ConnectionOptions,
   DiscoverOptions,

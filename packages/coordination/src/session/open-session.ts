@@ -6,10 +6,10 @@ import { throwIfCancelled } from '../cancellation.ts';
 import {
   ConnectionError,
   OutcomeUnknownError,
+  optionCheck,
   ValidationError,
   withCoordinationErrors,
 } from '../coordination-error.ts';
-import { optionCheck } from '../option-check.ts';
 import { sessionsOf } from './backend-sessions.ts';
 import { type Moment, momentOf } from './lease-expiry.ts';
 import { LeaseSession } from './lease-session.ts';
