@@ -4,6 +4,7 @@ import { logStopRequest, ProgramOutput } from '@flotilla/program/internal';
 import { createSystemRuntime } from '@flotilla/runtime';
 import { CommanderError } from 'commander';
 import { bannerOf } from './banner.ts';
+import { collectBuffersYoung } from './buffer-collection.ts';
 import type { StorageNodeConfig } from './config.ts';
 import { type EtcdCommand, etcdArgumentsOf, readEtcdCommand } from './etcd/etcd-command-line.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
@@ -61,6 +62,7 @@ if (printConfig) {
   process.exit(0);
 }
 
+collectBuffersYoung();
 const output = new ProgramOutput(process, config, etcd?.logOutput === 'stderr' ? 'stderr' : 'stdout');
 const { logger } = output;
 for (const warning of etcd?.warnings ?? []) logger.warn(warning);

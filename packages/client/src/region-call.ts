@@ -58,7 +58,7 @@ export interface RegionCallerOptions {
 type Round<Response> =
   | { readonly type: 'done'; readonly answer: RegionAnswer<Response> }
   | { readonly type: 'failed'; readonly error: ClientError }
-  | { readonly type: 'retry'; readonly isAtOnce: boolean; readonly error: ClientError };
+  | { readonly type: 'retry'; readonly isAtOnce: boolean; readonly error: ClientError; readonly isInDoubt?: boolean };
 
 /** A region with the peer that an attempt went to. `isReplica` says that the peer was chosen as any replica, not as the leader. */
 interface AskedPeer extends CachedRegion {
@@ -223,6 +223,7 @@ export class RegionCaller {
     /** A refusal that has only pointed to another peer or region, and so tells less than any other failure. */
     let redirection: ClientError | undefined;
     let pauses = 0;
+    let isInDoubt = false;
     for (let attempt = 0; attempt < config.maxAttempts; attempt += 1) {
       // An attempt that was sent is judged even if the time is over, since it may have taken effect.
       let round = attempt === 0 && first !== undefined ? await this.#finish(request, first, deadline) : undefined;
@@ -230,9 +231,10 @@ export class RegionCaller {
       round ??= await this.#round(request, attempt, deadline, counted);
       if (round.type === 'done') return round.answer;
       if (round.type === 'failed') throw unknownOutcome ?? round.error;
+      isInDoubt ||= round.isInDoubt === true && mayWrite(request);
       if (isOverloaded(round.error)) {
         last = round.error;
-        if (await pauseAfterOverload(round.error, deadline, this.admission, this.#options)) continue;
+        if (await pauseAfterOverload(round.error, deadline, this.admission, isInDoubt, this.#options)) continue;
         throw unknownOutcome ?? round.error;
       }
       if (round.isAtOnce) redirection = round.error;
@@ -400,7 +402,7 @@ export class RegionCaller {
         }
         if (!this.#isMerelySlow(asked, deadline)) this.#avoid(asked);
         else if (!asked.isReplica) void this.#avoidIfReplaced(asked);
-        return later(brokenError(request, storeId, deadline, outcome.cause));
+        return laterInDoubt(brokenError(request, storeId, deadline, outcome.cause));
     }
   }
 
@@ -449,7 +451,7 @@ export class RegionCaller {
         };
       case 'unknown':
         reportUnknownOutcome(request);
-        return later(request.isWrite ? new OutcomeUnknownError(text, { cause: refusal }) : refusal);
+        return laterInDoubt(request.isWrite ? new OutcomeUnknownError(text, { cause: refusal }) : refusal);
     }
   }
 }
@@ -468,6 +470,11 @@ function since(sinceMs: number | undefined, options: RegionCallOptions | undefin
 
 function later(error: ClientError): Round<never> {
   return { type: 'retry', isAtOnce: false, error };
+}
+
+/** As `later`, after an attempt that may have taken effect. */
+function laterInDoubt(error: ClientError): Round<never> {
+  return { type: 'retry', isAtOnce: false, error, isInDoubt: true };
 }
 
 function brokenError(

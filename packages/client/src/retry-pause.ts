@@ -21,17 +21,25 @@ export async function pauseBeforeRetry(
   await pauseAfter(runtime, policy, pauses + 1, deadline.signal).catch(() => {});
 }
 
-/** Waits as long as a store has asked for, and by chance up to twice that. Resolves with false, at once, if the call has to end instead. */
+/**
+ * Waits as long as a store has asked for, and by chance up to twice that. Resolves with false, at once, if the call has to end instead. A write
+ * that `isInDoubt` may have been applied. Only its repetition can tell, so nothing but its deadline ends it.
+ */
 export async function pauseAfterOverload(
   { retryAfterMs }: Overload,
   deadline: CallDeadline,
   admission: Admission,
+  isInDoubt: boolean,
   { config, runtime }: { readonly config: RawClientConfig; readonly runtime: Runtime },
 ): Promise<boolean> {
   const { maxWaitMs = Number.POSITIVE_INFINITY } = config;
   const pauseMs = retryAfterMs * (1 + runtime.random.fraction());
-  const fits = pauseMs + leastLeftMs < deadline.remainingMs && deadline.spentMs + pauseMs < maxWaitMs;
-  if (!fits || !admission.retryBudget.take()) {
+  const fits = isInDoubt
+    ? pauseMs < deadline.remainingMs
+    : pauseMs + leastLeftMs < deadline.remainingMs &&
+      deadline.spentMs + pauseMs < maxWaitMs &&
+      admission.retryBudget.take();
+  if (!fits) {
     admission.noteRefused(1);
     return false;
   }

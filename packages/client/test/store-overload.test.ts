@@ -33,6 +33,15 @@ test('retries end with their budget, long before the time of the calls does', as
   expect(cluster.data.size).toBe(0);
 });
 
+test('a write whose outcome is unknown is repeated beyond the budget of retries', async () => {
+  const { client, cluster } = await startTestCluster({ callsAtOnce: 1, retryUnknownWrites: true, maxAttempts: 100 });
+  const unknown = { type: 'refuse', error: { outcomeUnknown: {} } } as const;
+  const answers = [unknown, ...Array.from({ length: 20 }, () => overloaded(1))];
+  cluster.misbehave = () => answers.shift();
+  await client.put(bytes('a'), bytes('1'));
+  expect(cluster.data.size).toBe(1);
+});
+
 test('a late request is not sent again while the scheduler names the same leader', async () => {
   const { client, cluster } = await startTestCluster({ attemptTimeoutMs: 20, requestTimeoutMs: 60_000 });
   cluster.misbehave = (storeId) => (storeId === 1 ? { type: 'hang' } : undefined);

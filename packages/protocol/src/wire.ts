@@ -138,8 +138,8 @@ export function asBuffer(bytes: Uint8Array): Buffer {
 /** The value of a bytes field that is not set; one for all, as an array without elements cannot change. */
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
-/** Buffers that a large message has grown beyond this many bytes are not kept for the next one. */
-const keptBufferBytes = 1024 * 1024;
+/** Buffers that a large message has grown beyond this many bytes are not kept for the next one. A full batch has a little over 1 MiB. */
+const keptBufferBytes = 4 * 1024 * 1024;
 let scratch = Writer.create();
 
 /** Encodes through one writer that all messages share: its buffer has grown to their size already. */

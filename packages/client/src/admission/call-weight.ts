@@ -1,8 +1,11 @@
 /** No call weighs more, so that several of the heaviest can overlap their round trips. */
 const heaviest = 64;
-/** This many keys of one call, or this many bytes, cost about as much as a call on a single small key. */
+/**
+ * This many keys of one call, or this many bytes, cost about as much as a call on a single small key. Bytes count as at a store's door. If
+ * they counted for less, a few clients would begin seconds of a store's work at once, and a round of `Pace` would take as long.
+ */
 const keysPerWeight = 2;
-const bytesPerWeight = 32 * 1024;
+const bytesPerWeight = 8 * 1024;
 
 /** The weight of a call that reads or writes so many keys and bytes. A call on one small key weighs 1. */
 export function weightOf(keys: number, bytes = 0): number {
