@@ -34,7 +34,7 @@ test.skipIf(!canReceive).each([
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   await lines.next();
   await notify(['READY=1', 'STATUS=serving']);
-  expect(JSON.parse((await lines.next()).value)).toEqual(['READY=1\nSTATUS=serving', process.pid]);
+  expect(JSON.parse((await lines.next()).value!)).toEqual(['READY=1\nSTATUS=serving', process.pid]);
 });
 
 test('systemd hears for whom a node waits, and READY=1 once, when the node is ready and the socket takes it', async () => {

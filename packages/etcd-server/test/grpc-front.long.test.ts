@@ -30,7 +30,7 @@ async function send(path: string, body: Uint8Array, headers = {}) {
   const fields: Record<string, unknown> = {};
   for (const event of ['response', 'trailers']) stream.on(event, (more) => Object.assign(fields, more));
   const chunks: Buffer[] = [];
-  stream.on('data', (chunk) => chunks.push(chunk)).end(body);
+  stream.on('data', (chunk: Buffer) => chunks.push(chunk)).end(body);
   await once(stream, 'close');
   return { http: fields[':status'], code: fields['grpc-status'], answer: Buffer.concat(chunks).subarray(5) };
 }

@@ -198,7 +198,7 @@ test.for([
   const traces = recordTraces();
   await users.put('secret key', { email: 'secret value' });
   await users.page({ prefix: 'secret prefix', where: { email: 'secret condition' } });
-  await expect(users.add({ email: 'secret value' })).rejects.toThrow('secret value');
+  await expect(users.add({ email: 'secret value' })).rejects.toMatchObject({ code: 'duplicate' });
   const spans = traces.take();
   expect(named(spans, 'add users')).toMatchObject({
     status: { code: SpanStatusCode.ERROR },

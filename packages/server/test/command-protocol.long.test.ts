@@ -119,7 +119,7 @@ it('shows a caller that it lives while it has too much to do to listen', async (
   const socket = connect(server.address);
   onTestFinished(() => void socket.destroy());
   let heard = Buffer.alloc(0);
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     heard = Buffer.concat([heard, chunk]);
   });
   const greeting = Buffer.concat([commandOpening, textFrame('7')]);

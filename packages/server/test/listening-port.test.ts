@@ -1,5 +1,5 @@
 import { createServer as createHttpServer } from 'node:http';
-import { connect, createServer, type IncomingHttpHeaders } from 'node:http2';
+import { connect, createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { connect as connectSocket, type Socket } from 'node:net';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { recognise } from '@flotilla/rpc/server';
@@ -16,7 +16,7 @@ const { TinyKv } = tinykvpb;
 async function openSharedPort(): Promise<{ readonly port: number; readonly requests: IncomingHttpHeaders[] }> {
   const requests: IncomingHttpHeaders[] = [];
   const http2 = createServer();
-  http2.on('stream', (stream, headers) => {
+  http2.on('stream', (stream: ServerHttp2Stream, headers) => {
     requests.push(headers);
     stream.respond({ ':status': 200 });
     stream.end('other');

@@ -7,7 +7,7 @@ import { compareKeys, keyOfText, keyText } from '@flotilla/region';
 import { admit, type BytePair } from '@flotilla/txn-client';
 import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
 import { callOptions, checkOptions, type CollectionCallOptions as Options, type ReadOptions } from '../call-options.ts';
-import type { CollectionDependencies } from '../collection-dependencies.ts';
+import type { Home } from '../entries/collection-home.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { indexWrites } from '../observed-calls.ts';
 import { checkOfRows, refuseMisfitOfRows } from '../rows/bound-kinds.ts';
@@ -15,8 +15,11 @@ import { refuseInClosures } from '../running-closures.ts';
 import { checkClearRange } from './clear-range.ts';
 import { Clearing, clearSelectorOf } from './clearing.ts';
 import type { CollectionIndex, WholeIndexRange, WholeIndexValue } from './index-calls.ts';
+import type { IndexDependencies } from './index-dependencies.ts';
 import { isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
 import { IndexView, type LookupSource, pagesOf, readyIndex } from './index-view.ts';
+
+type Dependencies = IndexDependencies & { readonly home: Home };
 
 /** Which entries a call deletes. `fields` are the whole first fields that all of them have. */
 interface Target {
@@ -34,7 +37,7 @@ export class ClearableIndexView<Value, Key>
 {
   readonly #shape: CollectionShape<unknown, Key>;
   readonly #name: string;
-  readonly #deps: CollectionDependencies;
+  readonly #deps: Dependencies;
 
   static {
     refuseInClosures(ClearableIndexView.prototype, (index) => index.#deps.home, {
@@ -43,7 +46,7 @@ export class ClearableIndexView<Value, Key>
     observeMethods(ClearableIndexView.prototype, indexWrites);
   }
 
-  constructor(shape: CollectionShape<Value, Key>, name: string, deps: CollectionDependencies, source: LookupSource) {
+  constructor(shape: CollectionShape<Value, Key>, name: string, deps: Dependencies, source: LookupSource) {
     super(shape, name, source);
     this.#shape = shape as CollectionShape<unknown, Key>;
     this.#name = name;

@@ -2,7 +2,6 @@
 /** @import { JobEnd, Program } from '../checks/terms.ts' */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -21,7 +20,6 @@ const drainMs = 5_000;
  * @returns {Promise<JobEnd>}
  */
 export async function runProgram({ args, environment }, { root, nice, stop, onLine }) {
-  if (!existsSync(node)) return { status: null, description: `there is no program ${node}` };
   const env = quietNx({ ...process.env, ...environment, NO_COLOR: '1' });
   const child = spawn(process.execPath, [keeper, String(nice), ...args], { cwd: root, env, detached: true });
   const release = () => child.stdin.destroy();
