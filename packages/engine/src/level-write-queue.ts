@@ -6,7 +6,7 @@
 // whose sync has not ended yet, so the earlier writes are made durable before the synced write begins, not together with it.
 //
 // The queue's bound is its callers': each write is awaited by whoever made it, and every maker has a bounded mailbox.
-import { createSystemTimers, nextTurn } from '@flotilla/runtime';
+import { createSystemTimers, nextTurn, poll, retryPolicies } from '@flotilla/runtime';
 import { lacksDescriptors } from '@flotilla/runtime/internal';
 import type { DiskWork } from './disk-work.ts';
 import type { WriteOptions } from './engine.ts';
@@ -24,8 +24,6 @@ const gatheredBytes = 1024 * 1024;
 /** A group of more operations is handed to LevelDB in several turns of the event loop. */
 const manyOperations = 16_384;
 const turnOperations = 2_048;
-/** The pause after a sync has found no free file descriptor. */
-const descriptorWaitMs = 50;
 /** Deleted by a batch that is written only for its sync. No real key is empty, so this changes nothing. */
 const noKey = new Uint8Array(0);
 
@@ -164,14 +162,16 @@ export class LevelWriteQueue {
 
   /** Repeats a sync until its file can be opened, or the engine closes. Unlike a sync that has failed, one that has not begun has lost nothing. */
   async #withDescriptor(sync: () => Promise<void>): Promise<void> {
-    for (;;) {
+    const attempt = async (): Promise<true | undefined> => {
       try {
-        return await sync();
+        await sync();
+        return true;
       } catch (error) {
         if (this.#isDraining || !lacksDescriptors(error)) throw error;
+        return undefined;
       }
-      await createSystemTimers().sleep(descriptorWaitMs);
-    }
+    };
+    await poll({ timers: createSystemTimers() }, { policy: retryPolicies.change }, attempt);
   }
 
   async #writeBatches(batches: readonly OperationBatch[], sync: boolean): Promise<void> {
