@@ -35,7 +35,7 @@ test('retries end with their budget, long before the time of the calls does', as
 
 test('a write whose outcome is unknown is repeated beyond the budget of retries', async () => {
   const { client, cluster } = await startTestCluster({ callsAtOnce: 1, retryUnknownWrites: true, maxAttempts: 100 });
-  const unknown = { type: 'refuse', error: { outcomeUnknown: {} } } as const;
+  const unknown = { type: 'refuse', error: { outcomeUnknown: { reason: 'the leader has changed' } } } as const;
   const answers = [unknown, ...Array.from({ length: 20 }, () => overloaded(1))];
   cluster.misbehave = () => answers.shift();
   await client.put(bytes('a'), bytes('1'));

@@ -9,10 +9,14 @@ import type { LevelFiles } from './level.ts';
  * On macOS LevelDB 1.20 syncs with `fsync`, which hands the data to the disk but leaves them in its cache. Node syncs with
  * `F_FULLFSYNC`, which empties that cache for all files of the disk, whichever file it is called for.
  */
-export function levelFilesIn(path: string, platform: NodeJS.Platform = process.platform): LevelFiles {
+export function levelFilesIn(
+  path: string,
+  platform: NodeJS.Platform = process.platform,
+  list: () => Promise<string[]> = () => readdir(path),
+): LevelFiles {
   return {
     async syncOlderLogs() {
-      const logs = (await readdir(path)).filter((name) => /^\d+\.log$/.test(name));
+      const logs = (await list()).filter((name) => /^\d+\.log$/.test(name));
       logs.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
       for (const name of logs.slice(0, -1)) await syncUnlessGone(join(path, name), platform);
     },

@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { CheckedLevel, valuesOnlyGuard } from '../src/integrity/checked-level.ts';
 import { LevelEngine } from '../src/level-engine.ts';
 import { levelFilesIn } from '../src/level-files.ts';
 import { openLevel } from '../src/open-level.ts';
@@ -9,7 +10,7 @@ import { openLevel } from '../src/open-level.ts';
 test('a large write reads what a snapshot has to keep in slices', async () => {
   const path = await mkdtemp(join(tmpdir(), 'flotilla-engine-'));
   const level = await openLevel(path, {});
-  const engine = new LevelEngine(level, levelFilesIn(path));
+  const engine = new LevelEngine(new CheckedLevel(level, valuesOnlyGuard(level.location), false), levelFilesIn(path));
   onTestFinished(() => engine.close().then(() => rm(path, { recursive: true })));
   const writeAll = (value: string): Promise<void> => {
     const batch = engine.batch();

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { fstatSync, statSync } from 'node:fs';
 import { type FileHandle, open, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -35,4 +36,10 @@ test("empties the disk's cache on macOS alone, and not through LOCK, whose closi
   expect(levelFilesIn(path, 'linux').flushDiskCache).toBeUndefined();
   await levelFilesIn(path, 'darwin').flushDiskCache?.();
   expect(synced).toEqual(['CURRENT']);
+});
+
+test.runIf(process.platform === 'linux')('a synced write needs no free descriptor', () => {
+  const program = join(import.meta.dirname, 'write-without-descriptors.mjs');
+  const args = ['-c', 'ulimit -n 128 && exec "$@"', 'sh', process.execPath, program, join(path, 'database')];
+  expect(spawnSync('sh', args, { encoding: 'utf8', timeout: 60_000 })).toMatchObject({ status: 0, stderr: '' });
 });

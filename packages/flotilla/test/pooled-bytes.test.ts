@@ -15,7 +15,7 @@ test.each([16, 1_000])('the %i bytes that a program is given have memory of thei
   const blobs = db.collection(`blobs-${length}`, { keys: 'bytes', values: 'bytes' });
   const tuples = db.collection<{ bytes: Uint8Array }>(`tuples-${length}`, { keys: 'tuple', values: 'structured' });
   await Promise.all([db.put(bytes, bytes), blobs.put(bytes, bytes), tuples.put([bytes], { bytes })]);
-  await db.bytes.transaction((tx) => tx.put(bytes, bytes));
+  await db.bytes.transaction(async (tx) => tx.put(bytes, bytes));
   await db.coordinator.backend.put({ key: bytes, value: bytes });
   const [[raw], [blob], [tuple], { kvs }] = await Promise.all([
     Array.fromAsync(db.bytes.scan({ start: bytes })),

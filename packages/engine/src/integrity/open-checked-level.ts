@@ -1,3 +1,4 @@
+import { DirectoryLister } from '../directory-lister.ts';
 import { EngineError } from '../engine-error.ts';
 import { DebtMeter } from '../flow/debt-meter.ts';
 import { EarlySyncs } from '../flow/early-syncs.ts';
@@ -48,6 +49,7 @@ export async function openCheckedLevel(path: string, options: CheckedLevelOption
   const inspection = await inspect(paths, budgetBytes, () => checksums?.signal?.throwIfAborted());
   const level = await openInspected(paths, options.level);
   let syncedLog: SyncedLogWriter | undefined;
+  let spare: DirectoryLister | undefined;
   try {
     const manifestPath = manifestPathOf(paths);
     if (manifestPath === undefined || currentManifest(path) === before) {
@@ -58,10 +60,12 @@ export async function openCheckedLevel(path: string, options: CheckedLevelOption
     const isConverted = await addChecksums(level, paths, checksums);
     const writer = new SyncedLogWriter(paths);
     syncedLog = writer;
+    const lister = new DirectoryLister(path);
+    spare = lister;
     const levels = new ManifestLevels(manifestPath);
     const integrity = new LevelIntegrity(paths, manifestPath, inspection);
     if (!options.awaitsScrub) integrity.beginFirstPass();
-    const files = levelFilesIn(path);
+    const files = levelFilesIn(path, process.platform, () => lister.list());
     // On macOS each sync empties the disk's whole cache, and Windows keeps the name of a removed file while the file is open.
     const early = process.platform === 'linux' ? new EarlySyncs(paths) : undefined;
     return {
@@ -77,12 +81,14 @@ export async function openCheckedLevel(path: string, options: CheckedLevelOption
       flow: new DebtMeter(levels, options.level.writeBufferSize, () => early?.look()),
       async close() {
         levels.close();
+        lister.close();
         await early?.close();
         return integrity.close().finally(() => writer.close());
       },
     };
   } catch (error) {
     syncedLog?.close();
+    spare?.close();
     await level.close();
     throw error;
   }
