@@ -25,7 +25,6 @@ export const notRun: Readonly<Record<string, string>> = {
   'npm pack': 'The setup of these tests runs it.',
   'node hello.mjs': 'The test readme-examples runs this program.',
   'node replica.mjs': 'Its ports are fixed. The tests growing and closing start three replicas by the same calls.',
-  'node --trace-warnings': 'It names an option of Node.',
   'node --watch': 'It names an option of Node.',
   'deno run': 'It needs Deno. The tests of the installed package use Deno where it is installed.',
   'npx flotilla-discovery playground': 'Its ports are fixed.',
