@@ -7,6 +7,13 @@ export abstract class FlotillaError extends Error {
   get isRetryable(): boolean {
     return false;
   }
+
+  /** The enumerable fields, with bigints as their digits. `JSON.stringify` would throw for a bigint, in the handler of this very error. */
+  toJSON(): Record<string, unknown> {
+    return Object.fromEntries(
+      Object.entries(this).map(([name, field]) => [name, typeof field === 'bigint' ? String(field) : field]),
+    );
+  }
 }
 
 /** An error whose kinds of failure are one set of codes. A subclass gives itself its `name`. */
