@@ -104,6 +104,7 @@ async function openParts(
     config: { ...measuring, grownRegionBytes: hasOwnSizes ? 0 : defaultGrownRegionBytes, ...storeConfig },
     taskWorkers: 'inline',
     machines,
+    onFatal: (error) => warnOfStop(error, dataDirectory),
   });
   closing.push(() => store.close());
   const { integrity } = storage.kvEngine;
@@ -122,6 +123,12 @@ async function openParts(
       return isClosing;
     },
   };
+}
+
+/** A program need not have a logger, and its calls would fail without telling why. */
+function warnOfStop({ message }: Error, directory = 'memory'): void {
+  const text = `The database in ${directory} has stopped, and its calls fail until it is closed and opened again: ${message}`;
+  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_NODE_STOPPED' });
 }
 
 /** A program need not have a logger, and may never read the damaged keys. So the first damage is a warning of the process. */
