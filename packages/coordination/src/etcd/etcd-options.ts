@@ -76,6 +76,10 @@ function parseEndpoint(endpoint: string): { readonly address: string; readonly s
 
 function tlsOptionsOf({ ca, cert, key, serverName }: EtcdTls): ConnectionOptions {
   if ((cert === undefined) !== (key === undefined)) throw invalid('tls: give cert and key, or neither');
+  for (const [field, text] of Object.entries({ ca, cert, key })) {
+    if (typeof text === 'string' && !text.includes('-----BEGIN '))
+      throw invalid(`tls.${field}: expected PEM text; for a file, write readFileSync(path, 'utf8')`);
+  }
   const name: ConnectionOptions =
     serverName === undefined
       ? {}
@@ -87,7 +91,9 @@ function tlsOptionsOf({ ca, cert, key, serverName }: EtcdTls): ConnectionOptions
   try {
     return { secureContext: createSecureContext({ ca, cert, key }), ...name };
   } catch (error) {
-    throw new BackendError('invalidArgument', 'tls: the certificates cannot be read', { cause: error });
+    throw new BackendError('invalidArgument', `tls: the certificates cannot be used: ${(error as Error).message}`, {
+      cause: error,
+    });
   }
 }
 

@@ -44,3 +44,9 @@ test('a busy server keeps its connection for 20 s of handshakes, however many ca
   expect(await dialing).toContain('cannot be reached');
   expect(await closedAtMs).toBe(20_000);
 });
+
+test('a path in the place of a certificate is refused at once', () => {
+  expect(() => etcdSettings({ endpoints: ['127.0.0.1:1'], tls: { ca: 'ca.pem' } })).toThrow(
+    'tls.ca: expected PEM text',
+  );
+});
