@@ -2,7 +2,7 @@
 // the database recognises their errors.
 import type { OpenedDirectory } from '@flotilla/embedded/shared';
 import type { Runtime } from '@flotilla/runtime';
-import { allOf, anyOf, gt, gte, has, lt, lte, not, oneOf, startsWith } from '@flotilla/transaction';
+import { allOf, anyOf, deleteEntry, gt, gte, has, lt, lte, not, oneOf, startsWith } from '@flotilla/transaction';
 import { connectOver } from './connect.ts';
 import type { Database } from './database.ts';
 import { databaseOver } from './database-over.ts';
@@ -12,11 +12,11 @@ export { openSharedDirectory } from '@flotilla/embedded/shared';
 /** The names that the prompt has. */
 export type ShellScope = { readonly db: Database } & Readonly<Record<string, unknown>>;
 
-const operators = { allOf, anyOf, gt, gte, has, lt, lte, not, oneOf, startsWith };
+const imported = { allOf, anyOf, deleteEntry, gt, gte, has, lt, lte, not, oneOf, startsWith };
 
 /** Closing `db` closes the directory. */
 export function scopeOfDirectory({ close, metrics, reach }: OpenedDirectory, timeoutMs: number): ShellScope {
-  return { ...operators, db: databaseOver(reach, { timeoutMs, storeMetrics: metrics, close }) };
+  return { ...imported, db: databaseOver(reach, { timeoutMs, storeMetrics: metrics, close }) };
 }
 
 /** Connects as the command's user, whose certificates and login `runtime` has. @throws {SchedulerError} */
@@ -26,5 +26,5 @@ export async function scopeOfCluster(
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<ShellScope> {
-  return { ...operators, db: await connectOver(endpoints, runtime, { timeoutMs, signal }, () => {}) };
+  return { ...imported, db: await connectOver(endpoints, runtime, { timeoutMs, signal }, () => {}) };
 }

@@ -156,6 +156,8 @@ test.skipIf(process.platform === 'win32')('the shell on a terminal outlives an e
   await terminal.shown(/Uncaught/);
   terminal.type("setInterval(() => {}, 1000); db.collection('hits').increment('a', 41 + 1)\r");
   await terminal.shown(/^42$/m);
+  terminal.type("var hits = db.collection('hits'); await hits.update('a', () => deleteEntry); await hits.has('a')\r");
+  await terminal.shown(/^false$/m);
   terminal.type('\x04');
   expect(await terminal.ended).toBe(0);
 });
