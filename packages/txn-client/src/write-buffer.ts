@@ -105,7 +105,7 @@ export class WriteBuffer {
 /** The error of a write for which its transaction has no room. */
 export function tooManyWrites({ maxTransactionBytes, maxTransactionKeys }: Limits): TransactionError {
   const limits = `${maxTransactionKeys} keys and ${maxTransactionBytes} bytes`;
-  const text = `a transaction writes at most ${limits}, with its patched values and the rows of indexes; write in several transactions, or with putMany of the raw client`;
+  const text = `a transaction writes at most ${limits}, with its patched values and the rows of indexes; write in several transactions`;
   return new TransactionError('transactionTooLarge', text);
 }
 
