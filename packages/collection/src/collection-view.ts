@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { type CallPlans, observeAs, observed, observeMethods, subjectOf } from '@flotilla/client/internal';
+import { keyText } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
 import { checkOptions, checkRange, invalid, refuseOptions, shown } from './call-options.ts';
@@ -36,10 +37,14 @@ import type { Aggregated, FieldPaths, Groupings, SumPaths, TotalsOptions, WhereO
 /** The names of the options of a scan. */
 export const scanOptions: object = { ...boundOptions, ...whereOption, limit: true, reverse: true };
 
+/** The stored values that a transaction has read by key under a schema, by `keyText`. A `put` may be given a copy of one. */
+type SeenValues = Map<string, Uint8Array>;
+
 /** A collection in one snapshot. */
 export class CollectionView<Value, Key = string> {
   readonly #shape: CollectionShape<Value, Key>;
   readonly #reader: (of?: readonly Uint8Array[] | ByteRange) => PairReader | Promise<PairReader>;
+  readonly #seen: SeenValues | undefined;
 
   static {
     observeMethods(CollectionView.prototype, viewCalls satisfies CallPlans<CollectionView<unknown>, 'by'>);
@@ -49,8 +54,10 @@ export class CollectionView<Value, Key = string> {
   constructor(
     shape: CollectionShape<Value, Key>,
     reader: (of?: readonly Uint8Array[] | ByteRange) => PairReader | Promise<PairReader>,
+    seen?: SeenValues,
   ) {
     this.#shape = shape;
+    this.#seen = seen;
     this.#reader = reader;
   }
 
@@ -58,7 +65,7 @@ export class CollectionView<Value, Key = string> {
   async get(key: Key, options?: unknown): Promise<Value | undefined> {
     refuseOptions('get', options);
     const [pair] = await this.#read([key]);
-    return pair && this.#shape.decode(pair.key, pair.value);
+    return pair && decodeSeen(this.#shape, this.#seen, pair.key, pair.value);
   }
 
   has(key: Key): Promise<boolean>;
@@ -70,7 +77,7 @@ export class CollectionView<Value, Key = string> {
   getMany(keys: readonly Key[]): Promise<(Value | undefined)[]>;
   async getMany(keys: readonly Key[], options?: unknown): Promise<(Value | undefined)[]> {
     refuseOptions('getMany', options);
-    return (await this.#read(keys)).map((pair) => pair && this.#shape.decode(pair.key, pair.value));
+    return (await this.#read(keys)).map((pair) => pair && decodeSeen(this.#shape, this.#seen, pair.key, pair.value));
   }
 
   /** A transaction's own write has an empty version. */
@@ -78,6 +85,7 @@ export class CollectionView<Value, Key = string> {
   async getEntry(key: Key, options?: unknown): Promise<Entry<Value, Key> | undefined> {
     refuseOptions('getEntry', options);
     const [pair] = await this.#read([key]);
+    if (pair !== undefined) this.#seen?.set(keyText(pair.key), pair.value);
     return pair && this.#shape.entryOf(pair);
   }
 
@@ -178,6 +186,16 @@ export class CollectionView<Value, Key = string> {
   }
 }
 
+function decodeSeen<Value, Key>(
+  shape: CollectionShape<Value, Key>,
+  seen: SeenValues | undefined,
+  key: Uint8Array,
+  stored: Uint8Array,
+): Value {
+  seen?.set(keyText(key), stored);
+  return shape.decode(key, stored);
+}
+
 /** The only layer of a scan that hands out single entries. */
 export async function* itemsOf<Item>(
   reader: (range: ByteRange) => PairReader | Promise<PairReader>,
@@ -195,6 +213,7 @@ export async function* itemsOf<Item>(
 export class TransactionCollection<Value, Key = string, Input = Value> extends CollectionView<Value, Key> {
   readonly #shape: CollectionShape<Value, Key>;
   readonly #writer: EntryAccess;
+  readonly #seen: SeenValues | undefined;
   readonly #updates: () => PendingUpdates;
   readonly #runtime: Runtime;
   readonly #noteValue: (() => void) | undefined;
@@ -215,7 +234,9 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     runtime: Runtime,
     noteValue?: () => void,
   ) {
-    super(shape, (of) => writer.reader(of ?? shape.storedRange({})));
+    const seen = shape.hasSchema ? new Map<string, Uint8Array>() : undefined;
+    super(shape, (of) => writer.reader(of ?? shape.storedRange({})), seen);
+    this.#seen = seen;
     this.#shape = shape;
     this.#writer = writer;
     this.#updates = updates;
@@ -228,7 +249,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     checkOptions('getForUpdate', options, { waitMs: true });
     const storedKey = this.#shape.storedKey(key);
     const value = await this.#writer.lock(storedKey, options);
-    return value && this.#shape.decode(storedKey, value);
+    return value && decodeSeen(this.#shape, this.#seen, storedKey, value);
   }
 
   /** As `getForUpdate` for a list, with one request for each region. The values have the order of the keys. */
@@ -240,7 +261,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     const writer = this.#writer;
     const values = await (writer.lockMany?.(stored, options) ??
       Promise.all(stored.map((key) => writer.lock(key, options))));
-    return values.map((value, at) => value && this.#shape.decode(stored[at] as Uint8Array, value));
+    return values.map((value, at) => value && decodeSeen(this.#shape, this.#seen, stored[at] as Uint8Array, value));
   }
 
   /** Writes a key when the transaction commits; `ttlMs` counts from then. */
@@ -248,7 +269,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     checkOptions('put', options, expiryOptions);
     const storedKey = this.#writableKey('put', key);
     const expiry = expiryOfWrite('put', options);
-    const stored = this.#shape.storedValue(value, expiry);
+    const stored = this.#shape.storedValue(storedKey, value, expiry, this.#seen?.get(keyText(storedKey)));
     this.#noteValue?.();
     if (expiry.keeps) writeKeepingExpiry(this.#writer, storedKey, stored);
     else this.#writer.write(storedKey, stored);
@@ -301,7 +322,9 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   /** Deletes a key when the transaction commits. */
   delete(key: Key, options?: Record<string, never>): void {
     checkOptions('delete', options, {});
-    this.#writer.write(this.#writableKey('delete', key), undefined);
+    const storedKey = this.#writableKey('delete', key);
+    this.#writer.write(storedKey, undefined);
+    this.#seen?.delete(keyText(storedKey));
   }
 
   /** An earlier change that ended after this write would undo it. */

@@ -7,9 +7,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { compareKeys, rewriteKey, successorOf } from '@flotilla/region';
 import { type BytePair, CallTime, type EntryAccess, TransactionError } from '@flotilla/txn-client';
 import { contentOf, entryValue } from '@flotilla/txn-format';
-import { checkOptions, invalid, shown } from './call-options.ts';
+import { checkOptions, invalid, shown, shownKind } from './call-options.ts';
 import type { CollectionShape } from './entries/collection-shape.ts';
-import { deleteEntry } from './entries/entry-change.ts';
+import { deleteEntry, isCollapsed, rethrowFor } from './entries/entry-change.ts';
 import { withExpiry } from './entries/write-expiry.ts';
 import type { IndexWorkOptions } from './indexes/index-calls.ts';
 import type { IndexDependencies } from './indexes/index-dependencies.ts';
@@ -173,13 +173,13 @@ class Rewrite<Value, Key> {
         `rewrite of ${shape.describe(pair.key)}: the function has changed its argument and returned undefined; return the new value`,
       );
     }
+    if (isCollapsed(given, next) && !shape.hasOwnCodec && !isDeepStrictEqual(given, stored())) {
+      const cause = `the function has changed its argument and returned ${shownKind(next)}`;
+      throw invalid(`rewrite of ${shape.describe(pair.key)}: ${cause}; return the new value`);
+    }
     const content = await shape
       .revisedContent(next, { call: 'rewrite', key: pair.key, stored: pair.value })
-      .catch((error: unknown) => {
-        if (!(error instanceof TransactionError)) throw error;
-        const { cause, code, issues, message } = error;
-        throw new TransactionError(code, `rewrite of ${shape.describe(pair.key)}: ${message}`, { cause, issues });
-      });
+      .catch((error: unknown) => rethrowFor(`rewrite of ${shape.describe(pair.key)}`, error));
     const value = withExpiry(content, { keeps: true }, pair.value);
     return compareKeys(value, pair.value) === 0 ? pair.value : value;
   }

@@ -175,7 +175,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
         const write = { op: EntryOp.PutEntry, key: storedKey, value: bytes };
         return expiry.keeps ? this.#putKeepingExpiry(write, options) : this.#write(write, options);
       };
-      const stored = this.#shape.storedValue(value, expiry);
+      const stored = this.#shape.storedValue(storedKey, value, expiry);
       return (types.isPromise(stored) ? stored.then(send) : send(stored)).then(versionOf);
     } catch (error) {
       return Promise.reject(error);

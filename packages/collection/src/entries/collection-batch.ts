@@ -67,7 +67,7 @@ function storedWrite<Value, Key>(
   const key = shape.storedKey(write.key);
   if (write.type === 'delete') return { key, ifVersion, value: undefined, keepsExpiry: false };
   const expiry = expiryOfWrite('put', write);
-  const value = shape.storedValue(write.value, expiry);
+  const value = shape.storedValue(key, write.value, expiry);
   const withValue = (bytes: Uint8Array) => ({ key, ifVersion, value: bytes, keepsExpiry: expiry.keeps });
   return types.isPromise(value) ? value.then(withValue) : withValue(value);
 }

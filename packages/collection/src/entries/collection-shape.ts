@@ -14,7 +14,7 @@ import {
 import { checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
 import { withStoredDigits } from '../values/stored-digits.ts';
 import { decodeTupleFrom, encodeTupleBehind } from '../values/tuple-key.ts';
-import { type ChangeCall, withUnknownFields } from '../values/unknown-fields.ts';
+import { type ChangeCall, lacksField, withUnknownFields } from '../values/unknown-fields.ts';
 import {
   bytesOfText,
   type ContentCodec,
@@ -24,8 +24,8 @@ import {
   textOf,
   type ValueKind,
 } from '../values/value-codec.ts';
-import { copyOf } from '../values/value-parts.ts';
-import { outputOfRead, revisedOutput, withUnnamedParts } from '../values/value-revision.ts';
+import { copyOf, objectsIn } from '../values/value-parts.ts';
+import { outputOfRead, revisedOutput, withUntouchedParts } from '../values/value-revision.ts';
 import { isSchema, outputOf, type SchemaResult, type ValueSchema } from '../values/value-schema.ts';
 import type { Entry } from './entry.ts';
 import type { Bound, KeyRange } from './key-range.ts';
@@ -55,6 +55,10 @@ export interface Revision {
   readonly stored: Uint8Array | undefined;
   /** Applies the same change to another copy of the stored value, which only a patch can do. */
   readonly repeat?: (before: unknown) => unknown;
+  /** What `objectsOf` gave for the argument of the change's function, before that ran. */
+  readonly handed?: readonly object[] | undefined;
+  /** May refuse what the schema has made of the value. */
+  readonly checkOutput?: (output: unknown) => void;
 }
 
 /** A range of stored keys that has an end. */
@@ -83,8 +87,15 @@ const keyCodecs = {
 
 type Content = string | Uint8Array;
 
+/** A stored key, and the bytes that hold the content of its value from a position on. */
+interface ReadContent {
+  readonly key: Uint8Array;
+  readonly bytes: Uint8Array;
+  readonly from: number;
+}
+
 /** The values that were read under a schema, with the names of their collections. They are the schema's output, and no input. */
-const readValues = new WeakMap<object, string>();
+const readValues = new WeakMap<object, ReadContent & { readonly name: string }>();
 
 /** With the longest name this stays below the limit of a transactional key. */
 const maxKeyBytes = 7 * 1024;
@@ -168,27 +179,52 @@ export class CollectionShape<Value, Key> {
     return stored;
   }
 
-  /** Copies the value at once, unless its schema is asynchronous. */
-  storedValue(value: unknown, expiry: WriteExpiry): Uint8Array | Promise<Uint8Array> {
-    const content = this.content(value);
-    return types.isPromise(content) ? content.then((late) => withExpiry(late, expiry)) : withExpiry(content, expiry);
+  /** Whether a schema checks the values of `put`. */
+  get hasSchema(): boolean {
+    return this.#schema !== undefined;
+  }
+
+  /** Copies the value at once, unless its schema is asynchronous. `seen` is the key's stored value, if the writer's transaction has read it. */
+  storedValue(
+    key: Uint8Array,
+    value: unknown,
+    expiry: WriteExpiry,
+    seen?: Uint8Array,
+  ): Uint8Array | Promise<Uint8Array> {
+    return andThen(this.content(value, key, seen), (content) => withExpiry(content, expiry));
   }
 
   /** Checks and encodes a value. Only an asynchronous schema, or one that changes a value which was read, gives a promise. */
-  content(value: unknown): Content | Promise<Content> {
+  content(value: unknown, key?: Uint8Array, seen?: Uint8Array): Content | Promise<Content> {
     if (this.#schema === undefined) return this.#encode(value);
     const schema = this.#schema;
+    const read = readValues.get(value as object);
+    const wasRead = read?.name === this.name;
+    let source: ReadContent | undefined = key && seen && { key, bytes: seen, from: contentStartOf(seen) };
+    if (wasRead && key !== undefined && compareKeys(read.key, key) === 0) source = read;
+    const stored = source && (() => this.#decodeIfPossible(source));
     const encode = (result: SchemaResult<unknown>): Content | Promise<Content> => {
-      if (readValues.get(value as object) !== this.name) return this.#encode(outputOf(result));
-      const output = outputOfRead(schema, value, outputOf(result));
-      return types.isPromise(output) ? output.then((late) => this.#encode(late)) : this.#encode(output);
+      const output = outputOf(result);
+      if (!wasRead && stored === undefined) return this.#encode(output);
+      const isStripped = stored !== undefined && lacksField(value, output);
+      const whole = isStripped
+        ? withUnknownFields(schema, 'put', { stored: stored(), given: copyOf(value), output })
+        : output;
+      return andThen(whole, (late) =>
+        andThen(outputOfRead(schema, value, output, wasRead ? undefined : stored), () => this.#encode(late)),
+      );
     };
     const result = schema['~standard'].validate(value);
     return 'then' in result ? Promise.resolve(result).then(encode) : encode(result);
   }
 
+  /** The objects of a decoded value, by which `revisedContent` knows them after a change. Without a schema it needs none. */
+  objectsOf(value: unknown): readonly object[] | undefined {
+    return (this.#updateSchema ?? this.#schema) && objectsIn(value);
+  }
+
   /** As `content`, for a value that a change has made. What the change has left alone stays as it is stored. */
-  async revisedContent(value: unknown, { call, key, repeat, stored }: Revision): Promise<Content> {
+  async revisedContent(value: unknown, { call, checkOutput, handed, key, repeat, stored }: Revision): Promise<Content> {
     const schema = this.#updateSchema ?? this.#schema;
     let result = value;
     if (schema !== undefined) {
@@ -198,8 +234,9 @@ export class CollectionShape<Value, Key> {
         this.#updateSchema === undefined
           ? await revisedOutput(schema, before, value)
           : outputOf(await schema['~standard'].validate(copyOf(value)));
-      const versions = { stored: before, given: value, output };
-      if (call === 'patch' && stored !== undefined) versions.output = await withUnnamedParts(schema, versions);
+      checkOutput?.(output);
+      const versions = { stored: before, given: value, output, handed };
+      if (stored !== undefined) versions.output = await withUntouchedParts(schema, versions, call === 'patch');
       result = stored === undefined ? output : await withUnknownFields(schema, call, versions);
     }
     const text = stored && this.#values.isAsIndexed && utf8TextFrom(stored, contentStartOf(stored));
@@ -267,7 +304,9 @@ export class CollectionShape<Value, Key> {
 
   /** The value of a pair, which may have been decoded already. */
   valueIn({ decoded, key, value }: DecodedPair): Value {
-    return decoded === undefined ? this.decode(key, value) : (this.#noteRead(decoded) as Value);
+    return decoded === undefined
+      ? this.decode(key, value)
+      : (this.#noteRead(decoded, key, value, contentStartOf(value)) as Value);
   }
 
   /** A stored value, if the collection reads it as its indexes do, so that one decoding serves both. Otherwise `undefined`. */
@@ -281,7 +320,7 @@ export class CollectionShape<Value, Key> {
 
   decodeContent(storedKey: Uint8Array, content: Uint8Array, from = 0): Value {
     try {
-      return this.#noteRead(this.#values.decode(content, from)) as Value;
+      return this.#noteRead(this.#values.decode(content, from), storedKey, content, from) as Value;
     } catch (error) {
       throw this.#unreadable(storedKey, error);
     }
@@ -314,9 +353,19 @@ export class CollectionShape<Value, Key> {
     return expiresAtMs === undefined ? entry : { ...entry, expiresAt: new Date(expiresAtMs) };
   }
 
-  #noteRead(value: unknown): unknown {
-    if (this.#schema !== undefined && typeof value === 'object' && value !== null) readValues.set(value, this.name);
+  #noteRead(value: unknown, key: Uint8Array, bytes: Uint8Array, from: number): unknown {
+    if (this.#schema !== undefined && typeof value === 'object' && value !== null)
+      readValues.set(value, { name: this.name, key, bytes, from });
     return value;
+  }
+
+  /** A put may replace a value that the collection cannot read. */
+  #decodeIfPossible({ bytes, from }: ReadContent): unknown {
+    try {
+      return this.#values.decode(bytes, from);
+    } catch {
+      return undefined;
+    }
   }
 
   #unreadable(storedKey: Uint8Array, error: unknown): Error {
@@ -334,6 +383,13 @@ export class CollectionShape<Value, Key> {
     if (bytes > maxValueBytes) throw invalid(`value: ${bytes} bytes, the limit is ${maxValueBytes}`);
     return content;
   }
+}
+
+function andThen<Early, Result>(
+  value: Early | Promise<Early>,
+  next: (value: Early) => Result | Promise<Result>,
+): Result | Promise<Result> {
+  return types.isPromise(value) ? (value as Promise<Early>).then(next) : next(value);
 }
 
 function behindPrefix(encode: (field: string, key: unknown) => Uint8Array): typeof encodeTupleBehind {

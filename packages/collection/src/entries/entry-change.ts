@@ -1,10 +1,12 @@
 // The writes that depend on the entry as it is. A collection and a transaction run the same changes, each in its own way.
 
+import { types } from 'node:util';
 import type { kvrpcpb } from '@flotilla/protocol';
-import type { BytePair } from '@flotilla/txn-client';
+import { isPlainObject } from '@flotilla/runtime/internal';
+import { type BytePair, TransactionError } from '@flotilla/txn-client';
 import { contentOf } from '@flotilla/txn-format';
 import { incremented } from '@flotilla/txn-format/internal';
-import { invalid, shown } from '../call-options.ts';
+import { invalid, shown, shownKind } from '../call-options.ts';
 import type { CollectionShape } from './collection-shape.ts';
 import { refusalError } from './increment-bounds.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
@@ -30,15 +32,28 @@ export function updating<Value, Key>(
 ): EntryChange {
   if (typeof change !== 'function') throw invalid(`update: expected a function, got ${shown(change)}`);
   return async (present) => {
-    const next = await change(present && shape.decode(key, present.value));
+    const given = present && shape.decode(key, present.value);
+    const handed = shape.objectsOf(given);
+    const next = await change(given);
     if (next === deleteEntry || (next === undefined && present === undefined)) return undefined;
     if (next === undefined) {
       const advice = "return the new value, or deleteEntry (which 'flotilla' exports) to delete the entry";
       throw invalid(`update of ${shape.describe(key)}: the function has returned undefined; ${advice}`);
     }
-    const content = await shape.revisedContent(next, { call: 'update', key, stored: present?.value });
+    if (isCollapsed(given, next)) {
+      const cause = `the function has returned ${shownKind(next)} in the place of an object`;
+      const advice = 'return the whole value, as in (old) => ({ ...old, n: old.n + 1 }), or replace it with put';
+      throw invalid(`update of ${shape.describe(key)}: ${cause}; ${advice}`);
+    }
+    const content = await shape.revisedContent(next, { call: 'update', key, stored: present?.value, handed });
     return withExpiry(content, expiry, present?.value);
   };
+}
+
+/** Whether a value with parts would give way to one without, as by `(user) => user.n++`. */
+export function isCollapsed(given: unknown, next: unknown): boolean {
+  const hasParts = isPlainObject(given) || Array.isArray(given) || types.isMap(given) || types.isSet(given);
+  return hasParts && (typeof next !== 'object' || next === null);
 }
 
 /** The change of `increment`, by the rules that a leader has for it. */
@@ -58,6 +73,13 @@ export function incrementing<Value, Key>(
       : await shape.revisedContent(sum, { call: 'update', key, stored: present?.value });
     return withExpiry(content, expiry, present?.value);
   };
+}
+
+/** Throws an error again, as one that names the call and its entry. */
+export function rethrowFor(subject: string, error: unknown): never {
+  if (!(error instanceof TransactionError)) throw error;
+  const { cause, code, issues, message } = error;
+  throw new TransactionError(code, `${subject}: ${message}`, { cause, issues });
 }
 
 /** A stored value with the expiry of the present entry, as `put` with `keepTtl` writes it. */

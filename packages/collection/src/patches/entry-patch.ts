@@ -1,11 +1,13 @@
+import { isPlainObject } from '@flotilla/runtime/internal';
 import type { TransactionError } from '@flotilla/txn-client';
 import type { KeyPatch } from '@flotilla/txn-client/internal';
 import { applyPatch, type Patch, type PatchRefusal, patchStored, type SentPatch } from '@flotilla/txn-format/internal';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
+import { rethrowFor } from '../entries/entry-change.ts';
 import { refusalError } from '../entries/increment-bounds.ts';
 import { type ExpiryOptions, expiryOfWrite, type WriteExpiry, withExpiry } from '../entries/write-expiry.ts';
-import { copyOf } from '../values/value-parts.ts';
+import { copyOf, partAt } from '../values/value-parts.ts';
 import { checkedPatch } from './checked-patch.ts';
 
 /** Checks and copies the arguments of `patch`. @throws {TransactionError} with code `invalidArgument`. */
@@ -92,8 +94,29 @@ class CheckedPatch extends EntryPatch implements KeyPatch {
         return value;
       }, before);
     const value = patched(present && shape.decode(key, present));
-    const content = await shape.revisedContent(value, { call: 'patch', key, stored: present, repeat: patched });
+    const checkOutput = (output: unknown): void => {
+      for (const one of all) checkKept(one.#patch as Patch, value, output);
+    };
+    const content = await shape
+      .revisedContent(value, { call: 'patch', key, stored: present, repeat: patched, checkOutput })
+      .catch((error: unknown) => rethrowFor(`patch of ${shape.describe(key)}`, error));
     return withExpiry(content, (all.findLast((one) => !one.#expiry.keeps) ?? this).#expiry, present);
+  }
+}
+
+/** Refuses a patch that writes a field which the schema strips. */
+function checkKept({ set = {}, sums }: Patch, given: unknown, output: unknown): void {
+  for (const path of [...sums.map((sum) => sum.path), ...Object.keys(set)]) {
+    const names = path.split('.');
+    // A later patch of the transaction may have removed the field.
+    if (path === '' || partAt(given, names) === undefined) continue;
+    for (const [at, name] of names.entries()) {
+      const holder = partAt(output, names.slice(0, at));
+      if (isPlainObject(holder) && !Object.hasOwn(holder, name))
+        throw invalid(
+          `the schema does not keep the field ${shown(path)}; correct the path, or add the field to the schema`,
+        );
+    }
   }
 }
 

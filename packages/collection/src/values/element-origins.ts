@@ -1,5 +1,4 @@
-// Elements have no names, and a function may move, add, drop or rebuild them. What an element inherits from the stored value depends on
-// which stored element it stands for.
+// Elements have no names. This finds them again in a schema's output, which may be sorted or filtered, and finds the stored text of their numbers.
 
 import { inspect } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime/internal';
@@ -7,7 +6,7 @@ import { isPlainObject } from '@flotilla/runtime/internal';
 /**
  * For each element of `after`, the position of its origin in `before`; `undefined` for a new element, and for one that is in doubt.
  *
- * An origin has the same fields, among those that both lists have. Failing that it has the same texts, since names and ids are mostly texts.
+ * An origin has the same fields, among those that both lists have. Failing that it has the same fields apart from objects, or the same texts, since names and ids are mostly texts.
  * Elements that look alike are paired in their order, unless some of them are gone.
  */
 export function originsOf(before: readonly unknown[], after: readonly unknown[]): (number | undefined)[] {
@@ -15,12 +14,13 @@ export function originsOf(before: readonly unknown[], after: readonly unknown[])
   const later = namesIn(after);
   const shared = names.filter((name) => later.has(name));
   const origins = new Array<number | undefined>(after.length).fill(undefined);
-  for (const onlyTexts of [false, true]) {
+  for (const counts of [() => true, isFlat, isText]) {
+    const onlyTexts = counts === isText;
     const taken = new Set(origins);
     const groups = new Map<string, { readonly from: number[]; readonly to: number[] }>();
     const groupOf = (element: unknown) => {
       const fields = isPlainObject(element) ? shared.map((name) => element[name]) : [element];
-      const look = lookOf(onlyTexts ? fields.map((field) => typeof field === 'string' && field) : fields);
+      const look = lookOf(fields.map((field) => counts(field) && field));
       const group = groups.get(look) ?? { from: [], to: [] };
       groups.set(look, group);
       return group;
@@ -40,12 +40,20 @@ export function originsOf(before: readonly unknown[], after: readonly unknown[])
   return origins;
 }
 
+function isFlat(field: unknown): boolean {
+  return typeof field !== 'object';
+}
+
+function isText(field: unknown): boolean {
+  return typeof field === 'string';
+}
+
 function namesIn(elements: readonly unknown[]): Set<string> {
   return new Set(elements.flatMap((element) => (isPlainObject(element) ? Object.keys(element) : [])));
 }
 
 function lookOf(fields: readonly unknown[]): string {
-  const isFlat = fields.every((field) => typeof field !== 'object');
-  if (isFlat) return fields.map((field) => (typeof field === 'string' ? JSON.stringify(field) : String(field))).join();
+  if (fields.every(isFlat))
+    return fields.map((field) => (typeof field === 'string' ? JSON.stringify(field) : String(field))).join();
   return inspect(fields, { depth: null, maxArrayLength: null, maxStringLength: null, sorted: true, compact: true });
 }

@@ -1,107 +1,183 @@
 // Most schemas strip the fields that they do not know. In a stored value such fields are those of another release, and a change keeps them.
+// The value that a change starts from has these fields, so they travel with their object through mutations, spreads, filters and sorts.
 //
-// Invariant: a field that the schema has not checked is stored only with a value that the entry has in that field already.
+// Invariant: a field that the schema has not checked is stored only with a value that the entry has already. It is never given to an
+// object that lacks it, except to the whole value, whose identity is the key.
 
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime/internal';
 import { invalid } from '../call-options.ts';
 import { originsOf } from './element-origins.ts';
 import { pathOf } from './value-flaw.ts';
-import { copyOf, elementsOf, fieldOf, type Path, withElements } from './value-parts.ts';
-import type { ValueSchema } from './value-schema.ts';
+import { copyOf, elementsOf, fieldOf, objectsIn, type Path, placeOf, withElements } from './value-parts.ts';
+import type { SchemaResult, ValueSchema } from './value-schema.ts';
 
 /**
  * The call that has changed a value, which decides what becomes of an unknown field that the result lacks. The function of `update` cannot
- * know the field, and so has not meant to drop it. A patch has named the field, and dropping fields is a job of `rewrite`.
+ * know the field, and so has not meant to drop it. The other calls drop it.
  */
-export type ChangeCall = 'update' | 'rewrite' | 'patch';
+export type ChangeCall = 'update' | 'rewrite' | 'patch' | 'put';
 
-/** One part of a value as it is stored, as the change has left it, and as the schema has given it. */
+/** A value as it is stored, as the change has left it, and as the schema has given it. */
 interface Versions {
   readonly stored: unknown;
   readonly given: unknown;
   readonly output: unknown;
+  /** What `objectsIn` gave for the argument of the change's function, before that ran. */
+  readonly handed?: readonly object[] | undefined;
 }
 
-/** The values of the fields of a value by their places. A place is a path without the positions of elements. */
-type Fields = Map<string, unknown[]>;
+type Holder = Record<string, unknown>;
 
-/** The schema's output with the stored fields that the schema does not know. @throws {TransactionError} with code `invalidArgument`. */
-export async function withUnknownFields(schema: ValueSchema, call: ChangeCall, whole: Versions): Promise<unknown> {
-  if (!lacksField(whole.stored, whole.output) && !lacksField(whole.given, whole.output)) return whole.output;
-  const storedFields = fieldsIn(whole.stored);
-  const known = call === 'patch' ? undefined : await knowledgeOf(schema, whole);
-  const wasStored = (place: string, field: unknown) =>
-    storedFields.get(place)?.some((one) => one === field || (typeof one === 'object' && isDeepStrictEqual(one, field)));
-  const restoresOmitted = (place: string) => call === 'update' && known?.get(place) === 'never';
+/** Tells for each place of the stored value whether the schema keeps its fields. A variant of a union may know a field that another strips. */
+type Knowledge = ReadonlyMap<string, 'always' | 'sometimes' | 'never'>;
 
-  const keptFields = (stored: unknown, given: Record<string, unknown>, output: object, path: Path) => {
-    const fields = new Map<string, unknown>();
-    // The stored order of the fields stays.
-    for (const name of Object.keys({ ...(isPlainObject(stored) && stored), ...given, ...output })) {
-      const inner = [...path, name];
-      const [before, after, place] = [fieldOf(stored, name), fieldOf(given, name), placeOf(inner)];
-      if (Object.hasOwn(output, name)) {
-        fields.set(name, kept({ stored: before, given: after, output: fieldOf(output, name) }, inner));
-      } else if (!Object.hasOwn(given, name)) {
-        if (restoresOmitted(place)) fields.set(name, before);
-      } else if (after !== undefined && known?.get(place) !== 'always') {
-        if (isDeepStrictEqual(before, after) || wasStored(place, after)) fields.set(name, after);
-        else if (before !== undefined) fields.set(name, before);
-      }
-    }
-    return Object.fromEntries(fields);
-  };
-
-  /** Refuses an element that may be a new one, or the stored one without its unknown fields. */
-  const checkNew = (stored: unknown, given: unknown, path: Path): void => {
-    if (!isPlainObject(stored) || !isPlainObject(given)) return;
-    const names = Object.keys(stored);
-    const lost = names.find((name) => !Object.hasOwn(given, name) && restoresOmitted(placeOf([...path, name])));
-    if (lost === undefined || !names.some((name) => typeof stored[name] === 'string' && stored[name] === given[name]))
-      return;
-    const cause = `update cannot tell whether this element is the stored one, which has the field ${JSON.stringify(lost)} that the schema lacks`;
-    throw invalid(`value${pathOf(path)}: ${cause}; return { ...element } with your changes, or use patch or put`);
-  };
-
-  const kept = ({ given, output, stored }: Versions, path: Path): unknown => {
-    if (isPlainObject(given) && isPlainObject(output)) return keptFields(stored, given, output, path);
-    const [wanted, made] = [elementsOf(given), elementsOf(output, given)];
-    if (wanted === undefined || !made?.some((element) => typeof element === 'object')) return output;
-    const before = elementsOf(stored) ?? [];
-    // A schema may sort or filter the elements, and it may change their texts.
-    const sources = originsOf(wanted, made);
-    const isUnmoved = made.length === wanted.length && sources.every((from, at) => (from ?? at) === at);
-    const origins = call === 'patch' ? [...wanted.keys()] : originsOf(before, wanted);
-    const taken = new Set(origins);
-    const elements = made.map((element, at) => {
-      const from = (isUnmoved ? at : sources[at]) ?? -1;
-      if (origins[from] === undefined && !taken.has(from)) checkNew(before[from], wanted[from], [...path, from]);
-      return kept({ stored: before[origins[from] ?? -1], given: wanted[from], output: element }, [...path, at]);
-    });
-    return withElements(output, elements);
-  };
-  return kept(whole, []);
+/** A nested object of the stored value, with the names of the fields that the schema never keeps. */
+interface Owner {
+  readonly place: string;
+  readonly stored: Holder;
+  readonly names: readonly string[];
 }
 
 /**
- * Tells for each place of the stored value whether the schema keeps its fields. A variant of a union may know a field that another strips.
- * A stored value that the schema refuses is tried with the change laid over it.
+ * The schema's output with the stored fields that the schema does not know. Only an asynchronous schema gives a promise.
+ *
+ * @throws {TransactionError} with code `invalidArgument` if nobody can tell to which object such a field belongs.
  */
-async function knowledgeOf(schema: ValueSchema, { given, stored }: Versions) {
-  const known = new Map<string, 'always' | 'sometimes' | 'never'>();
-  for (const sample of [stored, overlaid(stored, given)]) {
-    const run = async () => schema['~standard'].validate(copyOf(sample));
-    const result = await run().catch(() => undefined);
-    if (result === undefined || result.issues !== undefined) continue;
-    const left = fieldsIn(result.value);
-    for (const [place, { length }] of fieldsIn(sample)) {
-      const count = left.get(place)?.length ?? 0;
-      known.set(place, count === 0 ? 'never' : count < length ? 'sometimes' : 'always');
+export function withUnknownFields(schema: ValueSchema, call: ChangeCall, whole: Versions): unknown {
+  if (!lacksField(whole.stored, whole.output) && !lacksField(whole.given, whole.output)) return whole.output;
+  // A stored value that the schema refuses is tried with the change laid over it.
+  const known = knowledgeOf(schema, call === 'patch' ? [] : [whole.stored, overlaid(whole.stored, whole.given)]);
+  return types.isPromise(known) ? known.then((late) => restored(call, whole, late)) : restored(call, whole, known);
+}
+
+function restored(call: ChangeCall, whole: Versions, known: Knowledge): unknown {
+  const storedFields = fieldsIn(whole.stored);
+  const owners = call === 'update' || call === 'put' ? ownersOf(call, whole, known) : undefined;
+
+  /** What is stored of a field that the schema's output lacks. */
+  const keptField = (given: Holder, path: Path, name: string): unknown => {
+    const [field, place] = [fieldOf(given, name), placeOf([...path, name])];
+    if (path.length === 0) {
+      const isDropped = Object.hasOwn(given, name)
+        ? field === undefined || known.get(place) === 'always'
+        : call !== 'update' || known.get(place) !== 'never';
+      return isDropped ? undefined : fieldOf(whole.stored, name);
     }
-    break;
+    if (field === undefined || known.get(place) === 'always') return undefined;
+    const owner = owners?.get(given);
+    if (owner?.names.includes(name)) return owner.stored[name];
+    if (owners !== undefined && known.get(place) === 'never') return undefined;
+    return storedFields.get(place)?.some((one) => isSame(one, field)) ? field : undefined;
+  };
+
+  const kept = (given: unknown, output: unknown, path: Path): unknown => {
+    if (isPlainObject(given) && isPlainObject(output)) {
+      // The stored order of the fields stays.
+      const names = Object.keys({
+        ...(path.length === 0 && isPlainObject(whole.stored) && whole.stored),
+        ...given,
+        ...output,
+      });
+      const fields = names.flatMap((name) => {
+        if (Object.hasOwn(output, name)) return [[name, kept(fieldOf(given, name), output[name], [...path, name])]];
+        const field = keptField(given, path, name);
+        return field === undefined ? [] : [[name, field]];
+      });
+      return Object.fromEntries(fields);
+    }
+    const [wanted, made] = [elementsOf(given), elementsOf(output, given)];
+    if (wanted === undefined || !made?.some((element) => typeof element === 'object')) return output;
+    // A schema may sort or filter the elements, and it may change their texts.
+    const sources = originsOf(wanted, made);
+    const isUnmoved = made.length === wanted.length && sources.every((from, at) => (from ?? at) === at);
+    const elements = made.map((element, at) =>
+      kept(wanted[(isUnmoved ? at : sources[at]) ?? -1], element, [...path, at]),
+    );
+    return withElements(output, elements);
+  };
+  return kept(whole.given, whole.output, []);
+}
+
+/** For the nested objects of the changed value, the stored objects that they are, or of which they are copies with all unknown fields. */
+function ownersOf(call: ChangeCall, { given, handed = [], stored }: Versions, known: Knowledge): Map<object, Owner> {
+  const byStored = new Map<object | undefined, Owner>();
+  for (const [part, path] of checkedObjectsIn(stored, known)) {
+    const names = Object.keys(part).filter((name) => known.get(placeOf([...path, name])) === 'never');
+    if (names.length > 0) byStored.set(part, { place: placeOf(path), stored: part, names });
   }
-  return known;
+  const storedObjects = objectsIn(stored);
+  const originals = new Map(handed.map((part, at) => [part, byStored.get(storedObjects[at])]));
+  const owners = new Map<object, Owner>();
+  const built = new Map<Holder, Path>();
+  // A copy that has the fields of two objects is that of the one with more.
+  const missing = new Set([...byStored.values()].sort((one, other) => other.names.length - one.names.length));
+  for (const [part, path] of checkedObjectsIn(given, known)) {
+    const owner = originals.get(part);
+    if (!originals.has(part)) built.set(part, path);
+    if (owner === undefined) continue;
+    owners.set(part, owner);
+    missing.delete(owner);
+  }
+  const copied = [...missing];
+  const carries = (part: Holder, { names, stored }: Owner) =>
+    names.every((name) => Object.hasOwn(part, name) && (part[name] === undefined || isSame(stored[name], part[name])));
+  for (const mayHaveMoved of [false, true]) {
+    for (const [part, path] of built) {
+      const place = placeOf(path);
+      const owner = missing.values().find((one) => (mayHaveMoved || one.place === place) && carries(part, one));
+      if (owner === undefined) continue;
+      owners.set(part, owner);
+      missing.delete(owner);
+      built.delete(part);
+    }
+  }
+  for (const [part, path] of built) {
+    const place = placeOf(path);
+    const isReplaced = (one: Owner) => call === 'update' && missing.has(one);
+    const rival = copied.find((one) => one.place === place && (isReplaced(one) || carries(part, one)));
+    if (rival === undefined) continue;
+    const cause = `${call} cannot tell whether this object is the stored one that has the field ${JSON.stringify(rival.names[0])}, which the schema lacks`;
+    const advice =
+      'change the stored object or one copy { ...object } of it, remove and add in separate calls, or replace it with patch or a put of a new value';
+    throw invalid(`value${pathOf(path)}: ${cause}; ${advice}`);
+  }
+  return owners;
+}
+
+/** The nested objects of a value, apart from those within unknown fields. */
+function* checkedObjectsIn(value: unknown, known: Knowledge, path: Path = []): Generator<[Holder, Path]> {
+  for (const [at, element] of elementsOf(value)?.entries() ?? [])
+    yield* checkedObjectsIn(element, known, [...path, at]);
+  if (!isPlainObject(value)) return;
+  if (path.length > 0) yield [value, path];
+  for (const [name, field] of Object.entries(value)) {
+    if (typeof field === 'object' && known.get(placeOf([...path, name])) !== 'never')
+      yield* checkedObjectsIn(field, known, [...path, name]);
+  }
+}
+
+/** Learns from the first sample that the schema takes. */
+function knowledgeOf(schema: ValueSchema, samples: readonly unknown[]): Knowledge | Promise<Knowledge> {
+  if (samples.length === 0) return new Map();
+  const next = () => knowledgeOf(schema, samples.slice(1));
+  const learn = (result: SchemaResult<unknown>): Knowledge | Promise<Knowledge> => {
+    if (result.issues !== undefined) return next();
+    const left = fieldsIn(result.value);
+    return new Map(
+      Array.from(fieldsIn(samples[0]), ([place, { length }]) => {
+        const count = left.get(place)?.length ?? 0;
+        return [place, count === 0 ? 'never' : count < length ? 'sometimes' : 'always'];
+      }),
+    );
+  };
+  try {
+    const result = schema['~standard'].validate(copyOf(samples[0]));
+    return 'then' in result ? Promise.resolve(result).then(learn, next) : learn(result);
+  } catch {
+    // A transform may throw at its own output.
+    return next();
+  }
 }
 
 /** `given` with the stored fields that it lacks. */
@@ -113,7 +189,7 @@ function overlaid(stored: unknown, given: unknown): unknown {
 }
 
 /** Whether `output` may lack a field of `value`. Mostly it does not, and nothing else has to be worked out. */
-function lacksField(value: unknown, output: unknown): boolean {
+export function lacksField(value: unknown, output: unknown): boolean {
   if (typeof value !== 'object' || value === output) return false;
   if (isPlainObject(value)) {
     if (!isPlainObject(output)) return true;
@@ -123,7 +199,8 @@ function lacksField(value: unknown, output: unknown): boolean {
   return elementsOf(value)?.some((element, at) => lacksField(element, made?.[at])) === true;
 }
 
-function fieldsIn(value: unknown, place = '', fields: Fields = new Map()): Fields {
+/** The values of the fields of a value by their places. */
+function fieldsIn(value: unknown, place = '', fields = new Map<string, unknown[]>()): Map<string, unknown[]> {
   for (const element of elementsOf(value) ?? []) fieldsIn(element, place + placeOf([0]), fields);
   for (const [name, field] of isPlainObject(value) ? Object.entries(value) : []) {
     const inner = place + placeOf([name]);
@@ -133,6 +210,6 @@ function fieldsIn(value: unknown, place = '', fields: Fields = new Map()): Field
   return fields;
 }
 
-function placeOf(path: Path): string {
-  return pathOf(path.map((step) => (typeof step === 'number' ? 0 : step)));
+function isSame(one: unknown, other: unknown): boolean {
+  return one === other || (typeof one !== 'string' && isDeepStrictEqual(one, other));
 }

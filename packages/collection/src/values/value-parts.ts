@@ -44,11 +44,24 @@ export function storedPartsOf(stored: unknown): (path: Path, part: unknown) => b
   return (path, part) => {
     if (part === undefined) return false;
     if (isDeepStrictEqual(part, partAt(stored, path))) return true;
-    const name = pathOf(path.map((step) => (typeof step === 'number' ? 0 : step)));
+    const name = placeOf(path);
     const parts = known.get(name) ?? new Set(partsAt(path));
     known.set(name, parts);
     return typeof part === 'object' ? [...parts].some((one) => isDeepStrictEqual(one, part)) : parts.has(part);
   };
+}
+
+/** Names a path without the positions of elements. */
+export function placeOf(path: Path): string {
+  return pathOf(path.map((step) => (typeof step === 'number' ? 0 : step)));
+}
+
+/** The plain objects in a value. Two decodings of one stored value give them in the same order. */
+export function objectsIn(value: unknown, found: object[] = []): object[] {
+  if (typeof value !== 'object') return found;
+  if (isPlainObject(value)) found.push(value);
+  for (const part of isPlainObject(value) ? Object.values(value) : (elementsOf(value) ?? [])) objectsIn(part, found);
+  return found;
 }
 
 /** A field of an object; `undefined` for any other value, and for what the object only inherits. */

@@ -8,7 +8,7 @@ import { isDeepStrictEqual, types } from 'node:util';
 import type { SchemaIssue } from '@flotilla/txn-client';
 import { invalid } from '../call-options.ts';
 import { pathOf } from './value-flaw.ts';
-import { copyOf, leftOut, merged, opened, type Path, partAt, storedPartsOf } from './value-parts.ts';
+import { copyOf, leftOut, merged, opened, type Path, partAt, placeOf, storedPartsOf } from './value-parts.ts';
 import { outputOf, type SchemaResult, stepsOf, type ValueSchema } from './value-schema.ts';
 
 const remedy =
@@ -78,41 +78,73 @@ export async function revisedOutput(schema: ValueSchema, stored: unknown, given:
 }
 
 /**
- * A schema's output for a patched value, without what the schema would also do to the value as it is stored: a default, trimming or a
- * fallback in a field that the patch has not named. What the schema works out from the patched fields or from a clock stays.
+ * A schema's output for a changed value, without what the schema would also do to the value as it is stored: trimming or a fallback in a
+ * field that the change has left alone, and for a patch also a default. What the schema works out from changed fields or from a clock stays.
  */
-export async function withUnnamedParts(
+export async function withUntouchedParts(
   schema: ValueSchema,
   { given, output, stored }: Readonly<Record<'stored' | 'given' | 'output', unknown>>,
+  isPatch: boolean,
 ): Promise<unknown> {
   if (isDeepStrictEqual(given, output)) return output;
-  const [old, wanted] = [opened(stored), opened(given)];
+  const old = opened(stored);
+  // A function may move elements, and a patch cannot.
+  const isStored = isPatch
+    ? (path: Path, part: unknown) => isDeepStrictEqual(part, partAt(old, path))
+    : storedPartsOf(old);
+  const untouched = new Set<string>();
+  merged([], given, output, (path, before, after) => {
+    const isTime = mayBeClock(before, after) || (!isPatch && isLaterText(before, after));
+    const isAltered = !isDeepStrictEqual(before, after) && !isTime;
+    if (isAltered && isStored(path, opened(before))) untouched.add(pathOf(path));
+  });
+  if (untouched.size === 0) return output;
   const ofStored = await trial(schema, stored);
-  const isUnasked = (path: Path, after: unknown): boolean => {
-    const before = partAt(wanted, path);
-    return ofStored.gives(path, after) && !mayBeClock(before, after) && isDeepStrictEqual(before, partAt(old, path));
-  };
+  if (!ofStored.isValid) return output;
+  const storedParts: ConvertedPart[] = [];
+  merged([], old, ofStored.at([]), (path, before, after) => storedParts.push({ path, before, after }));
+  const byPlace = Map.groupBy(storedParts, ({ path }) => placeOf(path));
+  // Where the schema only sorts, a part that is put back would take the place of another.
+  const sorted = new Set<string>();
+  for (const [place, parts] of byPlace) {
+    const left = new Set(parts.map(({ after }) => after));
+    if (parts.every(({ before }) => left.has(before))) sorted.add(place);
+  }
   return merged([], given, output, (path, before, after) => {
-    if (isDeepStrictEqual(before, after) || !isUnasked(path, after)) return after;
+    if (!untouched.has(pathOf(path)) || sorted.has(placeOf(path))) return after;
+    const [from, to] = [opened(before), opened(after)];
+    const isAlike = (part: ConvertedPart) => isDeepStrictEqual(part.before, from) && isDeepStrictEqual(part.after, to);
+    if (!(isPatch ? ofStored.gives(path, after) : byPlace.get(placeOf(path))?.some(isAlike))) return after;
     return before === undefined && typeof path.at(-1) === 'string' ? leftOut : before;
   });
 }
 
 /**
  * A schema's output for a value that was read from the collection, and so has been through the schema. Only a doubt gives a promise.
+ * Of a value that may be a copy, only the parts count that equal those of `stored`.
  *
  * @throws {TransactionError} with code `invalidArgument` if the schema converts a part again.
  */
-export function outputOfRead(schema: ValueSchema, read: unknown, output: unknown): unknown {
+export function outputOfRead(schema: ValueSchema, read: unknown, output: unknown, stored?: () => unknown): unknown {
   const changed: ConvertedPart[] = [];
   merged([], read, output, (path, before, after) => {
     const isChanged = before !== undefined && !isDeepStrictEqual(before, after);
     if (isChanged && !mayBeClock(before, after)) changed.push({ path, before, after });
   });
   if (changed.length === 0) return output;
+  const isStored = stored && storedPartsOf(opened(stored()));
+  const taken = changed.filter(({ before, path }) => isStored?.(path, opened(before)) ?? true);
+  if (taken.length === 0) return output;
   return trial(schema, output).then((second) => {
-    const again = second.isValid && changed.find(({ after, path }) => !second.gives(path, after));
+    const again = second.isValid && taken.find(({ after, path }) => !second.gives(path, after));
     if (!again) return output;
+    if (stored !== undefined) {
+      const cause =
+        'this part equals the stored one that the transaction has read, and the schema would convert it a second time';
+      throw invalid(
+        `value${pathOf(again.path)}: ${cause}; change the entry with update, or delete the key before a put of new input`,
+      );
+    }
     const cause = 'this value was read from the collection, and the schema would convert this part a second time';
     throw invalid(`value${pathOf(again.path)}: ${cause}; change the entry with update, or give put a new value`);
   });
@@ -155,6 +187,12 @@ function kindOf(part: unknown): string {
 function mayBeClock(before: unknown, after: unknown): boolean {
   // The seconds since 1970 passed a billion in 2001.
   return timeOf(after) >= 1e9 && (before === undefined || typeof before === typeof after);
+}
+
+/** Whether two texts look like an earlier and a later time in a program's own format. No run of the schema tells such a clock from a fallback. */
+function isLaterText(before: unknown, after: unknown): boolean {
+  if (typeof before !== 'string' || typeof after !== 'string' || !/\d{4}/.test(after)) return false;
+  return before < after && before.replaceAll(/\d/g, '0') === after.replaceAll(/\d/g, '0');
 }
 
 /** A part as a number that grows with time; NaN if it is neither a number nor a date, nor the text of either. */
