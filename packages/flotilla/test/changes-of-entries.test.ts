@@ -190,11 +190,12 @@ describe.each(Object.entries(ways))('as a %s', (way, { patch, update }) => {
     const users: Handle = db.collection(`slips ${way}`);
     const user = { n: 1, tags: [], boss: null };
     await users.put('a', user);
-    const slips = [(old: Any) => old.n++, (old: Any) => old.tags.push('x')];
+    const slips = [(old: Any) => old.n++, (old: Any = {}) => old.tags.push('x')];
     for (const slip of [...slips, (old: Any) => old.boss])
       await expect(update(users, 'a', slip)).rejects.toThrow('in the place of an object');
     for (const slip of slips) await expect(users.rewrite('slip', slip)).rejects.toThrow('has changed its argument');
     expect(await users.get('a')).toEqual(user);
+    expect(await update(users, 'a', () => 1)).toBe(1);
   });
 
   test('a patch takes no default, trimming or fallback into a field that it does not name', async () => {

@@ -1,6 +1,6 @@
 // The writes that depend on the entry as it is. A collection and a transaction run the same changes, each in its own way.
 
-import { types } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
 import type { kvrpcpb } from '@flotilla/protocol';
 import { isPlainObject } from '@flotilla/runtime/internal';
 import { type BytePair, TransactionError } from '@flotilla/txn-client';
@@ -40,7 +40,10 @@ export function updating<Value, Key>(
       const advice = "return the new value, or deleteEntry (which 'flotilla' exports) to delete the entry";
       throw invalid(`update of ${shape.describe(key)}: the function has returned undefined; ${advice}`);
     }
-    if (isCollapsed(given, next)) {
+    // A function that ignores its argument replaces the value on purpose. A parameter with a default does not count in `length`.
+    const usesArgument = () =>
+      change.length > 0 || !isDeepStrictEqual(given, present && shape.decode(key, present.value));
+    if (isCollapsed(given, next) && usesArgument()) {
       const cause = `the function has returned ${shownKind(next)} in the place of an object`;
       const advice = 'return the whole value, as in (old) => ({ ...old, n: old.n + 1 }), or replace it with put';
       throw invalid(`update of ${shape.describe(key)}: ${cause}; ${advice}`);

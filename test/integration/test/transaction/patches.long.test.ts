@@ -463,7 +463,10 @@ test('a schema checks patches, unless the collection allows unchecked ones', asy
   const checked = db.collection('totals', { values: belowHundred });
   const unchecked = db.collection('totals', { values: belowHundred, uncheckedPatches: true });
   const patch = { increment: { cents: 100 } };
-  const refusal = { code: 'invalidArgument', message: 'value.cents: too much' };
+  const refusal = {
+    code: 'invalidArgument',
+    message: expect.stringMatching(/^patch of key 'all' of collection '.+': value\.cents: too much$/),
+  };
   await expect(cluster.run(checked.patch('all', patch))).rejects.toMatchObject(refusal);
   await expect(cluster.run(db.transaction(async (tx) => tx.in(checked).patch('all', patch)))).rejects.toMatchObject(
     refusal,
