@@ -144,8 +144,8 @@ export class LevelWriteQueue {
     if (sync && this.#hasUnsynced) await this.#syncEarlierWrites();
     await this.#writeBatches(batches, sync);
     this.#files.noteWritten?.(batches.reduce((sum, { byteLength }) => sum + byteLength, 0));
-    if (sync && this.#files.flushDiskCache !== undefined) await this.#withDescriptor(this.#files.flushDiskCache);
-    else this.#hasUnsynced = true;
+    if (!sync) this.#hasUnsynced = true;
+    else if (this.#files.flushDiskCache !== undefined) await this.#withDescriptor(this.#files.flushDiskCache);
     if (sync) await this.#files.noteSynced?.();
   }
 
