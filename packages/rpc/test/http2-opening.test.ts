@@ -94,3 +94,15 @@ test.each([
   socket.write(Buffer.concat([http2Preface, ...frames]));
   expect(String(await buffer(socket))).toContain(words);
 });
+
+test('an opening is read whole if it lies in the buffer in several pieces', async () => {
+  const accepted = createServer().listen(0, '127.0.0.1');
+  await once(accepted, 'listening');
+  onTestFinished(() => void accepted.close());
+  const client = createConnection({ host: '127.0.0.1', port: (accepted.address() as AddressInfo).port });
+  const [socket] = (await once(accepted, 'connection')) as [Socket];
+  onTestFinished(() => void socket.destroy());
+  for (const piece of [http2Preface, frameOf(frameType.ping, 0, 0, Buffer.alloc(8))]) socket.push(piece);
+  new Http2Openings(createSystemTimers()).open(socket, () => {});
+  expect(String(await buffer(client))).toContain('must begin with a SETTINGS frame');
+});

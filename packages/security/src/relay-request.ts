@@ -46,7 +46,8 @@ export function readOpening(socket: Socket, opening: Uint8Array, count: number):
     };
     const onClose = (): void => end(new Error('the connection was ended'));
     const read = (): void => {
-      bytes = Buffer.concat([bytes, (socket.read() as Buffer | null) ?? Buffer.alloc(0)]);
+      // Without a size, `read` gives only the first of the buffered chunks, and no event tells of the others.
+      bytes = Buffer.concat([bytes, (socket.read(socket.readableLength) as Buffer | null) ?? Buffer.alloc(0)]);
       const head = bytes.subarray(0, opening.length);
       const lines = bytes.subarray(opening.length).toString().split('\n');
       if (!head.equals(opening.subarray(0, head.length))) end(new Error('a node on the way is of an earlier version'));

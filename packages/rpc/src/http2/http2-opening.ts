@@ -113,7 +113,8 @@ class Opening {
 
   readonly read = (): void => {
     const socket = this.#socket;
-    const chunk = socket.read() as Buffer | null;
+    // Without a size, `read` gives only the first of the buffered chunks, and no event tells of the others.
+    const chunk = socket.read(socket.readableLength) as Buffer | null;
     if (chunk === null) return;
     this.#unread = Buffer.concat([this.#unread, chunk]);
     try {

@@ -224,7 +224,8 @@ class Reception {
       socket.off('close', leave);
     };
     const read = (): void => {
-      const chunk = socket.read() as Buffer | null;
+      // Without a size, `read` gives only the first of the buffered chunks, and no event tells of the others.
+      const chunk = socket.read(socket.readableLength) as Buffer | null;
       if (chunk === null) return;
       header = header.length === 0 ? chunk : Buffer.concat([header, chunk]);
       const protocol = recognise(header, served.protocols);
