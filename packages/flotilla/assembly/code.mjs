@@ -41,7 +41,8 @@ export async function writeCode(exported) {
   });
   // A node's thread shares no objects, and uses a small part of its modules. A bundle of its own leaves out the rest.
   for (const bundle of threads) {
-    await writeBundles({ ...into(dirname(shippedPath(bundle))), entries: { 'entry.bundle': moduleOf(bundle) } });
+    const entries = { 'entry.bundle': moduleOf(bundle) };
+    await writeBundles({ ...into(dirname(shippedPath(bundle))), entries, isCompact: true });
   }
   for (const [place, module] of modulesByPlace) {
     (exported.includes(place) ? writeEntry : writeAlias)(place, join(folder, `${nameOf(module)}.js`));

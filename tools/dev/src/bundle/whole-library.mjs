@@ -10,7 +10,7 @@ export async function bundleWholeLibrary(entry, outfile) {
     bundle: true,
     platform: 'node',
     keepNames: true,
-    minifyWhitespace: true,
+    minify: true,
     lineLimit: 200,
     metafile: true,
     logLevel: 'error',

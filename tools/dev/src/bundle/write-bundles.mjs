@@ -1,9 +1,9 @@
-// Bundles built modules, for the programs and threads of the checkout and for the package `flotilla`. Nothing is minified, so that stack
+// Bundles built modules, for the programs and threads of the checkout and for the package `flotilla`. No name is minified, so that stack
 // traces stay readable.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build } from 'esbuild';
+import { build, transform } from 'esbuild';
 import { withDirectImports } from './direct-imports.mjs';
 import { withGatheredImports } from './gathered-imports.mjs';
 import { rxjsIndex, withInstalledRxjs } from './installed-rxjs.mjs';
@@ -24,8 +24,9 @@ const ownAddress = /(?<!new URL\('\.\/[^']*', (?:String\()?)import\.meta\.url(?!
  * Writes a file into `folder` for each of `entries`, which maps names to built modules. What several entries use goes into shared files,
  * so that each class and each variable exists once. `addressOf` gives the expression that replaces a module's `import.meta.url`, by
  * which modules find threads and pages. The modules `quick` and `lean` decide which shared files are merged; see `merged-chunks.mjs`.
+ * `isCompact` leaves out the white space, which is a quarter of a file.
  */
-export async function writeBundles({ entries, folder, addressOf, quick = [], lean = [] }) {
+export async function writeBundles({ entries, folder, addressOf, quick = [], lean = [], isCompact = false }) {
   const isLibrary = Object.keys(entries).length > 1;
   const { metafile, outputFiles } = await build({
     absWorkingDir: root,
@@ -45,11 +46,11 @@ export async function writeBundles({ entries, folder, addressOf, quick = [], lea
   const files = new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
   const fromRoot = (module) => relative(root, module).split(sep).join('/');
   const merged = await withMergedChunks(files, metafile, { quick: quick.map(fromRoot), lean: lean.map(fromRoot) });
-  for (const [name, text] of merged)
-    writeFileSync(
-      join(folder, name),
-      asAscii(withGatheredImports(withOwnBuffer(withClassNames(withoutDocComments(text))))),
-    );
+  for (const [name, text] of merged) {
+    const code = withGatheredImports(withOwnBuffer(withClassNames(withoutDocComments(text))));
+    const saved = isCompact ? (await transform(code, { minifyWhitespace: true, lineLimit: 200 })).code : code;
+    writeFileSync(join(folder, name), asAscii(saved));
+  }
   for (const [name, text] of [...lateLoaders, tracedLibraries]) writeFileSync(join(folder, name), text);
   writeLicences(folder, [metafile], root);
 }
