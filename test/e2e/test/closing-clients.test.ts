@@ -21,7 +21,7 @@ const program = `
   import { connect } from 'flotilla';
   import { create } from 'flotilla/coordination';
   const db = await connect(process.argv[2], { timeoutMs: 60_000 });
-  const coordinator = await create({ etcd: { endpoints: process.argv[3].split(',') }, dialTimeoutMs: 60_000 });
+  const coordinator = await create({ endpoints: process.argv[3].split(','), dialTimeoutMs: 60_000 });
   const counts = db.collection('counts');
   const changes = counts.watch({ key: 'steps' });
   for (const step of ['start', 'stop', 'kill']) {

@@ -129,7 +129,7 @@ test("exports, functions and stack traces are those that Node's own loader gives
     const { open } = await import('flotilla');
     await open('data', { shared: 1 }).catch(({ stack }) => console.log(stack.split('\\n')[1]));`;
   const expected = await run(describing, { NODE_DISABLE_COMPILE_CACHE: '1' });
-  expect(expected).toMatch(/open,function,open,1.*at openDatabase \(file:.*main\.js:\d+:\d+\)$/s);
+  expect(expected).toMatch(/open,function,open,0.*at openDatabase \(file:.*main\.js:\d+:\d+\)$/s);
   expect([await run(describing), await run(describing)]).toEqual([expected, expected]);
 });
 

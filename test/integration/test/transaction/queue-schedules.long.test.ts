@@ -28,7 +28,7 @@ test('schedules that a worker cannot compute or read are named once, stay due, a
 
   await cluster.run(records.delete('schedule/garbage'));
   await cluster.run(queue.unschedule('sound'));
-  await cluster.run(queue.schedule('foreign 7', { cron: '0 0 1 7 *' }, 'only in July'));
+  await cluster.run(queue.schedule('foreign 7', { cron: '0 0 1 7 *', timeZone: 'UTC' }, 'only in July'));
   await pass(cluster, 1_000);
   expect(values.slice(4)).toEqual(['foreign 7']);
 });
