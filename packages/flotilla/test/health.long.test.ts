@@ -55,4 +55,5 @@ test('status, the console and the metric give the same findings', { timeout: 120
   await run('put', 'key', 'value', '--in', 'orders');
   await expectAllToFind('archiveFailing');
   await rename(`${archive}-unmounted`, archive);
+  await expectAllToFind();
 });
