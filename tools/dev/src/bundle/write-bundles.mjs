@@ -47,7 +47,7 @@ export async function writeBundles({ entries, folder, addressOf, quick = [], lea
   const fromRoot = (module) => relative(root, module).split(sep).join('/');
   const merged = await withMergedChunks(files, metafile, { quick: quick.map(fromRoot), lean: lean.map(fromRoot) });
   for (const [name, text] of merged) {
-    const code = withGatheredImports(withOwnBuffer(withClassNames(withoutDocComments(text))));
+    const code = withGatheredImports(withOwnBuffer(withClassNames(withoutComments(text))));
     const saved = isCompact ? (await transform(code, { minifyWhitespace: true, lineLimit: 200 })).code : code;
     writeFileSync(join(folder, name), asAscii(saved));
   }
@@ -91,9 +91,9 @@ function asAscii(text) {
   return text.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-/** esbuild keeps the doc comments of members, which every program would load and keep in memory. The declarations have them. */
-function withoutDocComments(text) {
-  return text.replace(/^ +\/\*\*(?: (?:(?!\*\/).)*|\n(?: +\*(?: .*)?\n)* +)\*\/\n/gm, '');
+/** esbuild keeps the comments of members, which every program would load and keep in memory. The declarations have the doc comments. */
+function withoutComments(text) {
+  return text.replace(/^ +\/\*\*(?: (?:(?!\*\/).)*|\n(?: +\*(?: .*)?\n)* +)\*\/\n|^ +\/\/.*\n/gm, '');
 }
 
 /** Node's global `Buffer` is a getter, which V8 would call at each use. So a file that uses the global reads it once. */
