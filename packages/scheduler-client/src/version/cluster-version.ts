@@ -28,6 +28,7 @@ const versions = [
   { version: 6, release: '0.6', directoryFormat: 5 },
   { version: 7, release: '0.7', directoryFormat: 5 },
   { version: 8, release: '0.8', directoryFormat: 5 },
+  { version: 9, release: '0.9', directoryFormat: 5 },
 ] as const;
 
 /** The first cluster version that allows each feature. */
@@ -72,6 +73,14 @@ const firstVersions = {
   patches: 8,
   /** A leader estimates the sizes of collections and indexes. An earlier store lacks the call. */
   sizes: 8,
+  /** A leader evaluates conditions and totals by the present rules of comparison. An earlier store would give other results. */
+  comparisons: 9,
+  /** The rows of an index have the present format. An earlier store would write and check other rows. */
+  indexRows: 9,
+  /** A leader orders the rows of a page or an aggregate. An earlier store would ignore the order. */
+  orderedScans: 9,
+  /** Values may hold objects of `Temporal`. An earlier store cannot read those. */
+  temporalValues: 9,
 } as const;
 
 /** Something that a cluster may use only from some version on. */
