@@ -71,7 +71,6 @@ export function derivedFields(parts, at) {
     const isLibrary = directory.includes(join('packages', name)) && !internalPackages.includes(name);
     const hasEntries = isLibrary || importedPrograms.includes(name);
     for (const [subpath, { default: file }] of Object.entries(hasEntries ? manifest.exports : {})) {
-      if (subpath.startsWith('./internal')) continue;
       const entry = `./${entryNames[name] ?? name}${subpath.slice(1)}`;
       entries[entry] = target(`${name}/${file.slice(2, -3)}`);
     }

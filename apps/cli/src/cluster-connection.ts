@@ -11,7 +11,7 @@ import type {
   PurgeResult,
   QueueCalls,
   TransactionClient,
-} from '@flotilla/transaction/internal';
+} from '@flotilla/transaction';
 import type { EntryQueries } from './entry-queries.ts';
 import type { RecordLimits } from './load/record-line.ts';
 import type { StoredEntry } from './stored-entry.ts';

@@ -1,9 +1,8 @@
 import type { ClusterRecords } from '@flotilla/archive';
-import { createRawClient } from '@flotilla/client';
-import type { RawClient } from '@flotilla/client/internal';
+import { createRawClient, type RawClient } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { OperatorClient, RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
-import type { HolderClient, LoadReader, QueueCalls, TransactionClient } from '@flotilla/transaction/internal';
+import type { HolderClient, LoadReader, QueueCalls, TransactionClient } from '@flotilla/transaction';
 import type { ClusterConnection } from './cluster-connection.ts';
 import { CommandError } from './command-context.ts';
 import { exitCode } from './exit-code.ts';
@@ -52,7 +51,7 @@ export function connectionOver(
     ...rawAccess(schedulerClient.clusterId, client, bulkClient),
     storeReports: (signal, timeoutMs) => client.storeReports({ signal, timeoutMs }),
     load: async (question) => {
-      const { LoadReader } = await import('@flotilla/transaction/internal');
+      const { LoadReader } = await import('@flotilla/transaction');
       loads ??= new LoadReader(reach, timeoutMs, connection.transactions);
       return loads.read(question);
     },
@@ -78,12 +77,12 @@ export function connectionOver(
     },
     archiveCalls: async () => new (await import('@flotilla/archive/calls')).ArchiveCalls(reach),
     holders: async () => {
-      const { HolderClient } = await import('@flotilla/transaction/internal');
+      const { HolderClient } = await import('@flotilla/transaction');
       holders ??= new HolderClient(reach);
       return holders;
     },
     purge: async (options) =>
-      (await import('@flotilla/transaction/internal')).purge({ ...reach, config: { timeoutMs } }, options),
+      (await import('@flotilla/transaction')).purge({ ...reach, config: { timeoutMs } }, options),
     close: async () => {
       await (await administration?.catch(() => undefined))?.close();
       holders?.close();

@@ -4,8 +4,7 @@ import { type ConsoleCluster, createConsole } from '@flotilla/console';
 import type { OpenedDirectory } from '@flotilla/embedded/shared';
 import { Deadline } from '@flotilla/runtime';
 import { startHttpServer } from '@flotilla/server';
-import { joinMetrics } from '@flotilla/server/internal/collector';
-import { registerQueueMetrics } from '@flotilla/server/metrics';
+import { joinMetrics, registerQueueMetrics } from '@flotilla/server/metrics';
 import { createTransactionClient } from '@flotilla/transaction';
 import { Registry } from 'prom-client';
 

@@ -1,5 +1,4 @@
-import { parseDuration, parseTime } from '@flotilla/runtime';
-import { isBuiltInError } from '@flotilla/runtime/internal';
+import { isBuiltInError, parseDuration, parseTime } from '@flotilla/runtime';
 import { InvalidArgumentError, Option } from 'commander';
 
 /** A time that was given as a duration ago. */

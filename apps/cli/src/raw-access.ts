@@ -1,5 +1,4 @@
-import { defaultRawClientConfig } from '@flotilla/client';
-import type { RawClient } from '@flotilla/client/internal';
+import { defaultRawClientConfig, type RawClient } from '@flotilla/client';
 import type { KeyAccess } from './cluster-connection.ts';
 
 /** The raw keys behind the calls that commands make. `bulkClient` takes many writes at once. */

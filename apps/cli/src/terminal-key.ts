@@ -10,6 +10,6 @@ export async function terminalKeys(isInCollection: boolean): Promise<TerminalKey
   const plain: TerminalKey = (key) => utf8TextOf(escapeTsvField(key)) ?? hexOf(key);
   if (!isInCollection) return plain;
   const { tupleTextOf } = await import('@flotilla/transaction');
-  const { keyKindOf } = await import('@flotilla/transaction/internal/text');
+  const { keyKindOf } = await import('@flotilla/transaction');
   return (key) => tupleTextOf(key) ?? (keyKindOf(key) === 'bytes' ? hexOf(key) : plain(key));
 }

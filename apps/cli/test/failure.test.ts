@@ -1,5 +1,5 @@
 import { RejectedError } from '@flotilla/client';
-import { statusError } from '@flotilla/rpc/internal';
+import { statusError } from '@flotilla/rpc';
 import { expect, test } from 'vitest';
 import { describeFailure } from '../src/failure.ts';
 

@@ -1,7 +1,6 @@
 import { createRequire } from 'node:module';
 import { hostname } from 'node:os';
-import { answerCommandLine, exitCode, stopOnRequest } from '@flotilla/program';
-import { logStopRequest, ProgramOutput } from '@flotilla/program/internal';
+import { answerCommandLine, exitCode, logStopRequest, ProgramOutput, stopOnRequest } from '@flotilla/program';
 import { createSystemRuntime } from '@flotilla/runtime';
 import type { DiscoveryAppConfig } from './config.ts';
 import { startDiscovery } from './discovery-process.ts';

@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { isDatabaseFile } from '@flotilla/engine';
 import { makeWritable, reasonOf } from '@flotilla/program';
-import { keepPrivate } from '@flotilla/runtime/internal';
+import { keepPrivate } from '@flotilla/runtime';
 import { StartError } from './start-error.ts';
 
 /** The file of the `RunRecord`. Earlier releases refuse a directory with a name that they do not know, but accept this one. */

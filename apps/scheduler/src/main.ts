@@ -1,6 +1,5 @@
 import { createRequire } from 'node:module';
-import { answerCommandLine, exitCode, stopOnRequest } from '@flotilla/program';
-import { logStopRequest, ProgramOutput } from '@flotilla/program/internal';
+import { answerCommandLine, exitCode, logStopRequest, ProgramOutput, stopOnRequest } from '@flotilla/program';
 import { createSystemRuntime, type Logger } from '@flotilla/runtime';
 import type { SchedulerAppConfig } from './config.ts';
 import { schedulerProgram } from './scheduler-program.ts';

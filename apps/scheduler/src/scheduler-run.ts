@@ -2,8 +2,7 @@ import { join } from 'node:path';
 import { createMachineClient } from '@flotilla/client';
 import { followAccess, machineRange } from '@flotilla/coordination/machine';
 import { type Engine, isDirectoryLocked } from '@flotilla/engine';
-import { insecureWarning, trustedSitesOf } from '@flotilla/program';
-import { RunRecord } from '@flotilla/program/internal';
+import { insecureWarning, RunRecord, trustedSitesOf } from '@flotilla/program';
 import type { Runtime } from '@flotilla/runtime';
 import { hostOf } from '@flotilla/runtime';
 import {
@@ -36,7 +35,7 @@ import {
   startHttpServer,
   watchLinks,
 } from '@flotilla/server';
-import { registerLogMetrics } from '@flotilla/server/internal/log-metrics';
+import { registerLogMetrics } from '@flotilla/server/metrics';
 import type { SchedulerAppConfig } from './config.ts';
 import { openDataDirectory, runRecordName } from './data-directory.ts';
 import { MemberDamage, whenDamaged } from './member-damage.ts';

@@ -1,5 +1,4 @@
-import { createRawClient } from '@flotilla/client';
-import type { RawClient } from '@flotilla/client/internal';
+import { createRawClient, type RawClient } from '@flotilla/client';
 import type { Runtime } from '@flotilla/runtime';
 import {
   type AskedStore,
@@ -16,8 +15,7 @@ import {
   type Tolerance,
   type ToleranceFacts,
 } from '@flotilla/scheduler-client';
-import { Collector } from '@flotilla/server/internal/collector';
-import { registerFindingMetrics } from '@flotilla/server/metrics';
+import { Collector, registerFindingMetrics } from '@flotilla/server/metrics';
 import { Gauge, type Registry } from 'prom-client';
 import { currentEndpoints, type SchedulerLink } from './scheduler-link.ts';
 

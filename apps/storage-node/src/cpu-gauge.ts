@@ -1,4 +1,4 @@
-import type { CpuGauge } from '@flotilla/raftstore/internal';
+import type { CpuGauge } from '@flotilla/raftstore';
 import { nextTurn, type Runtime } from '@flotilla/runtime';
 
 /** The gauge of this process; `undefined` where the runtime tells no CPU time. */

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { hasFormerMarker, keepNodeDirectoryPrivate, unfinishedRestoreOf } from '@flotilla/engine';
 import { makeWritable } from '@flotilla/program';
-import { removeDrafts } from '@flotilla/runtime/internal';
+import { removeDrafts } from '@flotilla/runtime';
 import { type DirectoryIdentity, formatVersion, type Marker, readMarker, updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
 

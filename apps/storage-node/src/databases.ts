@@ -9,7 +9,7 @@ import {
   nodeFormats,
   openClassicLevelEngine,
 } from '@flotilla/engine';
-import { RunRecord } from '@flotilla/program/internal';
+import { RunRecord } from '@flotilla/program';
 import type { Runtime } from '@flotilla/runtime';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { DataDirectory } from './data-directory.ts';

@@ -1,6 +1,13 @@
 import { readFileSync } from 'node:fs';
-import { type CommandLine, OptionsError, portOf, readCommandLine, stopOnRequest } from '@flotilla/program';
-import { logStopRequest, ProgramOutput } from '@flotilla/program/internal';
+import {
+  type CommandLine,
+  logStopRequest,
+  OptionsError,
+  ProgramOutput,
+  portOf,
+  readCommandLine,
+  stopOnRequest,
+} from '@flotilla/program';
 import { createSystemRuntime } from '@flotilla/runtime';
 import { CommanderError } from 'commander';
 import { bannerOf } from './banner.ts';

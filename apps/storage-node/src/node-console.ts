@@ -3,8 +3,7 @@ import { type Console, type ConsoleCluster, copyHistories, createConsole, StoreH
 import type { schedulerpb } from '@flotilla/protocol';
 import { hostOf, isLoopback, type Runtime } from '@flotilla/runtime';
 import { findLostMajority, OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
-import { createLocalStore, defaultServerConfig } from '@flotilla/server';
-import { troublesOf } from '@flotilla/server/internal';
+import { createLocalStore, defaultServerConfig, troublesOf } from '@flotilla/server';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { ClusterLook } from './cluster-look.ts';
 import type { StorageNodeConfig } from './config.ts';

@@ -1,8 +1,7 @@
 import type { EngineReader } from '@flotilla/engine';
 import { isDirectoryLocked } from '@flotilla/engine';
 import type { RaftStore } from '@flotilla/raftstore';
-import type { Runtime } from '@flotilla/runtime';
-import { Closing } from '@flotilla/runtime/internal';
+import { Closing, type Runtime } from '@flotilla/runtime';
 import type { AskedStore } from '@flotilla/scheduler-client';
 import { AccessList } from '@flotilla/security';
 import {
@@ -19,8 +18,7 @@ import {
   startHttpServer,
   storeStatus,
 } from '@flotilla/server';
-import { registerSizeMetrics } from '@flotilla/server/internal/size-metrics';
-import { registerQueueMetrics } from '@flotilla/server/metrics';
+import { registerQueueMetrics, registerSizeMetrics } from '@flotilla/server/metrics';
 import { createTransactionClient } from '@flotilla/transaction';
 import { Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';

@@ -1,7 +1,6 @@
 import type { RaftStore } from '@flotilla/raftstore';
-import type { Deadline, Runtime, TimerHandle } from '@flotilla/runtime';
-import type { Closing } from '@flotilla/runtime/internal';
-import { handOver, type NodeDuties } from '@flotilla/server/internal';
+import type { Closing, Deadline, Runtime, TimerHandle } from '@flotilla/runtime';
+import { handOver, type NodeDuties } from '@flotilla/server';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';
 

@@ -1,9 +1,16 @@
 import { insecureWarning, portOf } from '@flotilla/program';
-import { type CloseOptions, type Runtime, untilAborted, withSharedBeat } from '@flotilla/runtime';
-import { type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
+import {
+  type CloseOptions,
+  type Closing,
+  closeOptionCheck,
+  type Runtime,
+  SingleClose,
+  untilAborted,
+  withSharedBeat,
+} from '@flotilla/runtime';
 import { CertificateFiles } from '@flotilla/security';
 import { registerProcessMetrics, watchLinks } from '@flotilla/server';
-import { registerLogMetrics } from '@flotilla/server/internal/log-metrics';
+import { registerLogMetrics } from '@flotilla/server/metrics';
 import { Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';

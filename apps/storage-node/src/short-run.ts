@@ -2,8 +2,7 @@
 // duties pass to the nodes that stay.
 import type { ArchiveKeeper } from '@flotilla/archive/keeper';
 import type { RaftStore } from '@flotilla/raftstore';
-import { Deadline, poll, type Runtime, retryPolicies } from '@flotilla/runtime';
-import type { Closing } from '@flotilla/runtime/internal';
+import { type Closing, Deadline, poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { repeatVersionCollection, type VersionCollectionOptions } from '@flotilla/transaction';
 import type { CleanupStack } from './cleanup-stack.ts';
 

@@ -7,8 +7,12 @@ import { type ClientPorts, createEtcdServer, readSnapshot } from '@flotilla/etcd
 import { type flotillapb, metapb } from '@flotilla/protocol';
 import { type FirstData, openRaftStore, type RaftStore, type RaftStoreConfig } from '@flotilla/raftstore';
 import { type Runtime, retry, retryPolicies } from '@flotilla/runtime';
-import { isSchedulerError, type SchedulerClient, versionFieldsOf } from '@flotilla/scheduler-client';
-import { defaultGrownRegionBytes } from '@flotilla/scheduler-client/internal';
+import {
+  defaultGrownRegionBytes,
+  isSchedulerError,
+  type SchedulerClient,
+  versionFieldsOf,
+} from '@flotilla/scheduler-client';
 import type { AccessList } from '@flotilla/security';
 import {
   type CallObserver,
@@ -30,13 +34,13 @@ import {
   formatListenAddress,
   type GrpcServer,
   GrpcTransport,
+  openDoor,
   type PortNeighbour,
   registerStoreMetrics,
   registerTransactionMetrics,
   type SchedulerHost,
   StoreAddresses,
 } from '@flotilla/server';
-import { openDoor } from '@flotilla/server/internal';
 import { maxRecordKeyBytes, openTransactionStore, type TransactionStore } from '@flotilla/transaction/store';
 import type { Registry } from 'prom-client';
 import type { CleanupStack } from './cleanup-stack.ts';

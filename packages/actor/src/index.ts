@@ -3,6 +3,7 @@ export { type HandlerLife, type InlineWorkerOptions, type ResourceGuard, spawnIn
 export { createMailbox, type Mailbox, type MailboxOptions, type Recipient, type SendOutcome } from './mailbox.ts';
 export { type BroadcastOutcome, type RouteOutcome, Router } from './router.ts';
 export { serveTaskHandler } from './serve-task-handler.ts';
+export { Supervisor } from './supervisor.ts';
 export type {
   EmitResult,
   TaskFailure,
@@ -12,5 +13,6 @@ export type {
   TaskWorkerOptions,
   TaskWorkerStats,
 } from './task-worker.ts';
+export { startThread, type Thread } from './thread.ts';
 export { spawnThreadWorker, type ThreadWorkerOptions } from './thread-worker.ts';
 export { toTransferable } from './transferable.ts';

@@ -1,5 +1,5 @@
 import { type ResourceLimits, Worker } from 'node:worker_threads';
-import { joinAddonGate, terminateThread } from '@flotilla/runtime/internal';
+import { joinAddonGate, terminateThread } from '@flotilla/runtime';
 
 /** How a thread is started, and who hears it. The callbacks are never called from within `startThread`. */
 export interface ThreadOptions<Heard> {

@@ -2,6 +2,7 @@ export { type ArchiveAccess, ArchiveFiles, accessArchive } from './archive-files
 export { type ArchiveLimits, defaultArchiveLimits } from './archive-limits.ts';
 export type { KnownArchive } from './archive-record.ts';
 export { BackupError, type BackupErrorCode } from './backup-error.ts';
+export { directoryIdOf } from './directory-id.ts';
 export { ArchiveKey } from './format/archive-key.ts';
 export {
   type BackupStream,

@@ -1,5 +1,4 @@
-import { grpcStatus as status } from '@flotilla/rpc';
-import type { CallFailure } from '@flotilla/rpc/internal';
+import { type CallFailure, grpcStatus as status } from '@flotilla/rpc';
 import {
   type ClientError,
   DamagedDataError,

@@ -1,6 +1,5 @@
 import type { errorpb } from '@flotilla/protocol';
-import { FlotillaError } from '@flotilla/runtime';
-import { asOverloaded } from '@flotilla/runtime/internal';
+import { asOverloaded, FlotillaError } from '@flotilla/runtime';
 
 /**
  * How a call ended that did not succeed. All but `outcomeUnknown` promise that a write took no effect.

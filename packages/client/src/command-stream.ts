@@ -1,6 +1,5 @@
 import { asBuffer, commandMethods, commandOpening, flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { grpcStatus } from '@flotilla/rpc';
-import { type BatchStream, type CallFailure, type Connection, statusError } from '@flotilla/rpc/internal';
+import { type BatchStream, type CallFailure, type Connection, grpcStatus, statusError } from '@flotilla/rpc';
 import { type Runtime, type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import { failedOutcome } from './call-failure.ts';

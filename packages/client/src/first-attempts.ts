@@ -6,8 +6,14 @@
 // general path, as that path's own first attempt. So both paths have one set of rules on what may be repeated.
 
 import { kvrpcpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
-import { assert, DeadlineQueue, onceAborted, type QueuedDeadline, type Runtime } from '@flotilla/runtime';
-import { isAbortSignal } from '@flotilla/runtime/internal';
+import {
+  assert,
+  DeadlineQueue,
+  isAbortSignal,
+  onceAborted,
+  type QueuedDeadline,
+  type Runtime,
+} from '@flotilla/runtime';
 import type { Admission } from './admission/admission.ts';
 import { type AttemptLimits, toMaxWaitField, toWaitField, withinLimits } from './attempt-limits.ts';
 import type { RawClientConfig } from './config.ts';

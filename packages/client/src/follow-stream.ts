@@ -1,6 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
-import { grpcStatus } from '@flotilla/rpc';
-import { type CallFailure, type Connection, type OpenStream, statusError } from '@flotilla/rpc/internal';
+import { type CallFailure, type Connection, grpcStatus, type OpenStream, statusError } from '@flotilla/rpc';
 import type { Timers } from '@flotilla/runtime';
 import { failedOutcome } from './call-failure.ts';
 import type { StoreStream, StreamEvent } from './store-channels.ts';

@@ -1,5 +1,5 @@
 import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
-import { Connection } from '@flotilla/rpc/internal';
+import { Connection } from '@flotilla/rpc';
 import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { failedOutcome } from './call-failure.ts';

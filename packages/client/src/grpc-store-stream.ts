@@ -1,5 +1,5 @@
 import type { MethodDefinition } from '@flotilla/protocol';
-import type { Connection, OpenStream, StreamEvents } from '@flotilla/rpc/internal';
+import type { Connection, OpenStream, StreamEvents } from '@flotilla/rpc';
 import { endOf } from './follow-stream.ts';
 import type { StoreStream, StreamEvent } from './store-channels.ts';
 

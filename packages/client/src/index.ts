@@ -1,3 +1,4 @@
+export { type Waiter, WaitQueue } from './admission/wait-queue.ts';
 export { type BackupSize, BackupWriter, backupFormat, backupFraming, writeBackup } from './backup/backup-writer.ts';
 export {
   type BackupProgress,
@@ -9,6 +10,7 @@ export {
 } from './backup/cluster-backup.ts';
 export type { Items } from './batch-cutter.ts';
 export type { CallOptions } from './call-deadline.ts';
+export { refusedError } from './call-failure.ts';
 export {
   type BatchFailure,
   BatchIncompleteError,
@@ -21,6 +23,7 @@ export {
   DeniedError,
   InvalidArgumentError,
   OutcomeUnknownError,
+  overloadedError,
   RegionRefusalError,
   RejectedError,
   UnavailableError,
@@ -38,7 +41,7 @@ export type { DeletedRange, DeleteRangeOptions } from './delete-range.ts';
 export { findStoreAt } from './find-store.ts';
 export { FramedStoreChannels, type FramedStoreChannelsOptions } from './framed-store-channels.ts';
 export { KeySpace, rawKeyPrefix } from './key-space.ts';
-export type { LocalStore, LocalStream } from './local-store.ts';
+export type { LocalSender, LocalStore, LocalStream } from './local-store.ts';
 export {
   createMachineClient,
   type MachineCallOptions,
@@ -47,11 +50,30 @@ export {
   type MachineStream,
   type MachineStreamOptions,
 } from './machine-client.ts';
-export { createRawClient, type RawClientOptions } from './raw-client.ts';
+export type { RecordedData, SlowCall } from './observe/call-facts.ts';
+export { CallObserver } from './observe/call-observer.ts';
+export { type CallPlan, errorTypeOf, type Operation } from './observe/call-plan.ts';
+export { type CallRecord, currentCall, during, withinCall } from './observe/call-record.ts';
+export { databaseSpans, spanKindOf } from './observe/call-spans.ts';
+export { CallTallies, type CallTally, durationBoundsMs } from './observe/call-tallies.ts';
+export { namingCaller } from './observe/caller-stack.ts';
+export {
+  type CallPlans,
+  CallSubject,
+  listedRows,
+  observeAs,
+  observed,
+  observeMethods,
+  oneRow,
+  subjectOf,
+} from './observe/observed-methods.ts';
+export { optionCheck } from './option-check.ts';
+export { createRawClient, type RawClient, type RawClientOptions } from './raw-client.ts';
 export type { BatchOptions, RawCallOptions } from './raw-options.ts';
 export type { ScanOptions } from './raw-scan.ts';
+export { firstChoice } from './region-cache.ts';
 export type { RegionHashReport } from './region-hash.ts';
-export type { RawClient, WholeRawClient } from './released.ts';
+export type { WholeRawClient } from './released.ts';
 export type { Pair, ScanRange } from './scan-range.ts';
 export type { AttemptOutcome, OpenCommands, StoreChannels, StoreStream, StreamEvent } from './store-channels.ts';
-export type { StoreReport } from './store-report.ts';
+export { askStores, type StoreReport } from './store-report.ts';

@@ -1,6 +1,6 @@
 import { type kvrpcpb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import { isForTransactions } from '@flotilla/region';
-import { unpooled } from '@flotilla/runtime/internal';
+import { unpooled } from '@flotilla/runtime';
 import { weightOf } from './admission/call-weight.ts';
 import { RejectedError } from './client-error.ts';
 import type { RegionRequest } from './region-request.ts';

@@ -1,6 +1,5 @@
 import type { MethodDefinition, raft_cmdpb } from '@flotilla/protocol';
-import { hasCode, type Runtime } from '@flotilla/runtime';
-import type { ClientInfo } from '@flotilla/runtime/internal';
+import { type ClientInfo, hasCode, type Runtime } from '@flotilla/runtime';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import type { AttemptOutcome, StoreStream, StreamEvent } from './store-channels.ts';
 

@@ -1,4 +1,4 @@
-import { optionChecksWith } from '@flotilla/runtime/internal';
+import { optionChecksWith } from '@flotilla/runtime';
 import { InvalidArgumentError } from './client-error.ts';
 
 /** Makes the check of the options of a call that rejects with a `ClientError`. */

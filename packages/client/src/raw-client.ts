@@ -1,7 +1,6 @@
 import { types } from 'node:util';
 import type { flotillapb } from '@flotilla/protocol';
-import { copyBytes, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
-import { unpooled } from '@flotilla/runtime/internal';
+import { copyBytes, rangeFlawOf, runBounded, unpooled, withOwnBytes } from '@flotilla/runtime';
 import type { Items } from './batch-cutter.ts';
 import type { CallOptions } from './call-deadline.ts';
 import { InvalidArgumentError } from './client-error.ts';

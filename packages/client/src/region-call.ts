@@ -1,6 +1,5 @@
 import { kvrpcpb, type metapb } from '@flotilla/protocol';
-import { keepProcessAlive, type Runtime } from '@flotilla/runtime';
-import { isOverloaded, lacksDescriptors } from '@flotilla/runtime/internal';
+import { isOverloaded, keepProcessAlive, lacksDescriptors, type Runtime } from '@flotilla/runtime';
 import { Admission, type CallKind } from './admission/admission.ts';
 import type { AdmissionErrors } from './admission/wait-queue.ts';
 import { type AttemptLimits, toMaxWaitField, toWaitField } from './attempt-limits.ts';

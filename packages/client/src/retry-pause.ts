@@ -1,5 +1,4 @@
-import { pauseAfter, type Runtime } from '@flotilla/runtime';
-import type { Overload } from '@flotilla/runtime/internal';
+import { type Overload, pauseAfter, type Runtime } from '@flotilla/runtime';
 import type { Admission } from './admission/admission.ts';
 import type { CallDeadline } from './call-deadline.ts';
 import type { RawClientConfig } from './config.ts';

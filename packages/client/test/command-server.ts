@@ -1,5 +1,5 @@
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { Connection } from '@flotilla/rpc/internal';
+import { Connection } from '@flotilla/rpc';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';

@@ -1,6 +1,5 @@
 import { inspect, types } from 'node:util';
-import { type KnownOptions, rangeFlawOf } from '@flotilla/runtime';
-import { isAbortSignal, optionsFlawOf } from '@flotilla/runtime/internal';
+import { isAbortSignal, type KnownOptions, optionsFlawOf, rangeFlawOf } from '@flotilla/runtime';
 import { checkMs, TransactionError } from '@flotilla/txn-client';
 import { readableTextOf, tuplePartsOf, tupleTextOf } from '@flotilla/txn-format';
 

@@ -1,8 +1,7 @@
 // Snapshots and transactions with `in`. Those of `@flotilla/txn-client` know only stored keys.
 
-import { observed, observeMethods, subjectOf } from '@flotilla/client/internal';
-import type { Runtime } from '@flotilla/runtime';
-import { optionsFlawOf } from '@flotilla/runtime/internal';
+import { observed, observeMethods, subjectOf } from '@flotilla/client';
+import { optionsFlawOf, type Runtime } from '@flotilla/runtime';
 import type { FenceHolder, SnapshotReader } from '@flotilla/txn-client';
 import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
 import { invalid, shown } from './call-options.ts';

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { type CallPlans, observeAs, observed, observeMethods, subjectOf } from '@flotilla/client/internal';
+import { type CallPlans, observeAs, observed, observeMethods, subjectOf } from '@flotilla/client';
 import { keyText } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';

@@ -12,21 +12,33 @@ export type {
   ClearableCollection,
   Collection,
   CollectionFactory,
+  DeclaredCollection,
   IndexedCollection,
+  QueryableCollection,
   TypedCollectionFactory,
   Values,
 } from './collection-calls.ts';
 export type { CollectionDependencies } from './collection-dependencies.ts';
-export { type CollectionCalls, joinTransaction, type Snapshot } from './collection-readers.ts';
+export {
+  type CollectionCalls,
+  DatabaseSnapshot,
+  DatabaseTransaction,
+  type DeclaredCalls,
+  type DeclaredReads,
+  joinTransaction,
+  type Snapshot,
+} from './collection-readers.ts';
+export { type CollectionSize, estimateSizes } from './collection-sizes.ts';
 export { CollectionView, TransactionCollection } from './collection-view.ts';
 export type { BatchWrite, Condition } from './entries/batch-write.ts';
-export type { Home } from './entries/collection-home.ts';
-export { CollectionShape } from './entries/collection-shape.ts';
+export { type Home, homeOf } from './entries/collection-home.ts';
+export { type CollectionOptions, CollectionShape } from './entries/collection-shape.ts';
 export { ConditionError } from './entries/condition-error.ts';
 export type { Entry } from './entries/entry.ts';
 export { deleteEntry } from './entries/entry-change.ts';
 export { listCollections, listIndexedCollections } from './entries/entry-ranges.ts';
 export { BoundsError, type IncrementOptions } from './entries/increment-bounds.ts';
+export { type KeyPage, readKeyPage } from './entries/key-page.ts';
 export type { EntryRange, KeyRange } from './entries/key-range.ts';
 export type { AddOptions } from './entries/new-key.ts';
 export type { Page, PageOptions } from './entries/pager.ts';
@@ -35,6 +47,15 @@ export { parseVersion, versionBehind } from './entries/version.ts';
 export type { ExpiryOptions } from './entries/write-expiry.ts';
 export { isBehindFence } from './entries/write-fence.ts';
 export { ConfinedCollection, type ConfinedDependencies } from './indexes/confined-collection.ts';
+export type {
+  DeclaredBy,
+  DeclaredIndex,
+  DeclaredLookups,
+  DeclaredView,
+  DeclaredViewBy,
+  FieldsOf,
+  IndexDeclarations,
+} from './indexes/declared-indexes.ts';
 export { DuplicateError } from './indexes/duplicate-error.ts';
 export { fieldOfText, fieldsOfTexts, textOfField } from './indexes/field-text.ts';
 export type {
@@ -44,21 +65,26 @@ export type {
   IndexField,
   IndexFieldInfo,
   IndexInfo,
+  IndexOptions,
   IndexPart,
   IndexPath,
   IndexProgress,
+  IndexQueries,
   IndexRange,
   IndexScan,
   IndexValue,
+  NoClear,
+  QueryableIndex,
   WholeIndexRange,
   WholeIndexScan,
   WholeIndexValue,
 } from './indexes/index-calls.ts';
-export { type IndexCopy, indexCopiesIn } from './indexes/index-copy.ts';
+export { type IndexCopy, indexCopiesIn, indexNamesIn } from './indexes/index-copy.ts';
 export { indexAsJson, indexText } from './indexes/index-definition.ts';
 export { IndexKeeper } from './indexes/index-keeper.ts';
 export { indexFieldsOf } from './indexes/index-row.ts';
-export { SchemaChangeRunner } from './indexes/schema-change.ts';
+export { removeRetiredRows } from './indexes/retired-rows.ts';
+export { nextStepOf, SchemaChangeRunner } from './indexes/schema-change.ts';
 export { migrate } from './migration/migration.ts';
 export type {
   MigrateOptions,
@@ -67,12 +93,11 @@ export type {
   MigrationProgress,
   MigrationResult,
   MigrationStep,
+  MigrationSteps,
 } from './migration/migration-calls.ts';
 export { type TakeBackOptions, takeBackStep } from './migration/step-take-back.ts';
+export type { Patch } from './patches/patch-calls.ts';
 export {
-  type CollectionOptions,
-  type IndexOptions,
-  type MigrationSteps,
   type WholeCollectionFactory,
   type WholeCollectionOptions,
   type WholeIndexOptions,
@@ -82,9 +107,43 @@ export {
 } from './released.ts';
 export type { RewriteOptions, RewriteResult } from './rewrite.ts';
 export { RoutedCollection } from './routed-collection.ts';
-export { structuredText } from './values/structured-value.ts';
+export {
+  allOf,
+  anyOf,
+  type Compared,
+  gt,
+  gte,
+  has,
+  lt,
+  lte,
+  not,
+  type Operator,
+  oneOf,
+  startsWith,
+} from './rows/operators.ts';
+export type { GroupBy, Where } from './rows/where-calls.ts';
+export { outsideClosures, refusalInClosure, refuseInClosures, runAsClosure } from './running-closures.ts';
+export {
+  type CollectionKinds,
+  type CollectionSample,
+  contentOfText,
+  keyKindOf,
+  kindsOf,
+  misfitOf,
+  sampleOf,
+} from './text/collection-kinds.ts';
+export { boundOfTexts } from './text/index-bound-text.ts';
+export { dateOfIso } from './text/time-text.ts';
+export { typedJsonOf, valueOfTypedJson } from './text/typed-json.ts';
+export { tupleOfText, valueOfText } from './text/value-text.ts';
+export { misfitOfWhere } from './text/where-misfit.ts';
+export { needsQuotes, whereOfTexts } from './text/where-text.ts';
+export { encodeStructured, structuredText, textOfValue } from './values/structured-value.ts';
 export { decodeTuple, encodeTuple, type TupleKey } from './values/tuple-key.ts';
 export { bytesOfText, type ValueCodec } from './values/value-codec.ts';
 export type { InputOf, OutputOf, ValueSchema } from './values/value-schema.ts';
 export { ChangeFeeds } from './watch/change-feed.ts';
+export { hearRetries } from './watch/collection-watch.ts';
+export type { ChangeCalls, ChangeRange, ChangesOptions, Commit, CommitChange } from './watch/commit-calls.ts';
+export { commitsOf } from './watch/commit-feed.ts';
 export type { Change, ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';

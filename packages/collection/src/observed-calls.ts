@@ -1,5 +1,5 @@
 // The methods of collections, indexes, transactions and snapshots that are calls, with what an observer has to know of each.
-import { type CallPlan, listedRows, oneRow } from '@flotilla/client/internal';
+import { type CallPlan, listedRows, oneRow } from '@flotilla/client';
 
 const read = { key: 0, rows: oneRow } as const satisfies CallPlan;
 const readMany = { key: 0, isBatch: true, rows: listedRows } as const satisfies CallPlan;

@@ -1,11 +1,10 @@
 import { types } from 'node:util';
-import { type CallPlans, currentCall, during, observed, observeMethods, subjectOf } from '@flotilla/client/internal';
+import { type CallPlans, currentCall, during, observed, observeMethods, subjectOf } from '@flotilla/client';
 import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { admit, CallTime, goesNearby, NearbyReader, TransactionError } from '@flotilla/txn-client';
-import { clusterKeyOf, describedKey, entryValue, expiryOf } from '@flotilla/txn-format';
-import { fieldsOfBounds, hasTimeToLive } from '@flotilla/txn-format/internal';
+import { clusterKeyOf, describedKey, entryValue, expiryOf, fieldsOfBounds, hasTimeToLive } from '@flotilla/txn-format';
 import {
   callOptions,
   checkedTtl,

@@ -1,5 +1,4 @@
-import { decodeStructured, isStructured, tupleTextOf } from '@flotilla/txn-format';
-import { valueMatcherOf } from '@flotilla/txn-format/internal';
+import { decodeStructured, isStructured, tupleTextOf, valueMatcherOf } from '@flotilla/txn-format';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fieldOfText } from '../src/indexes/field-text.ts';

@@ -1,4 +1,4 @@
-import { decodedContent, encodeStructured } from '@flotilla/transaction/internal';
+import { decodedContent, encodeStructured } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { fieldsOf, listedFieldsOf, withField } from '../src/data/document-fields.ts';
 

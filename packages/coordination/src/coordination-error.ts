@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/runtime';
-import { inheritOverload, optionChecksWith } from '@flotilla/runtime/internal';
+import { FlotillaError, inheritOverload, optionChecksWith } from '@flotilla/runtime';
 import { BackendError, isBackendError } from './backend/backend-error.ts';
 
 /**

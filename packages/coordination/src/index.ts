@@ -122,6 +122,7 @@ export {
 } from './embedded/embedded-coordination.ts';
 export { MachineBackend, type MachineBackendOptions } from './embedded/machine-backend.ts';
 export type { MachineCallKind, MachineCallOptions, MachineChannel } from './embedded/machine-channel.ts';
+export { revokeFormerSessions, type SessionList } from './embedded/session-list.ts';
 export { openEtcdBackend } from './etcd/etcd-backend.ts';
 export type { EtcdBackendOptions, EtcdLocation, EtcdTls } from './etcd/etcd-options.ts';
 export { type LocalNode, type LocalNodeOptions, openLocalNode } from './local-node.ts';
@@ -135,19 +136,12 @@ export type { GuardedPutOptions, Lock, LockCallOptions, ReentrantLock } from './
 export { NotHeldError } from './lock/lock-error.ts';
 export { MultiLock } from './lock/multi-lock.ts';
 export { Permit, type PermitOptions, Semaphore } from './lock/semaphore.ts';
-export {
-  runTransaction,
-  type SoftwareTransactionOptions,
-  type TransactionBody,
-} from './lock/software-transaction.ts';
+export { runTransaction, type SoftwareTransactionOptions, type TransactionBody } from './lock/software-transaction.ts';
 export { TokenFence } from './lock/token-fence.ts';
 export { createCoordinationMachine } from './machine/coordination-machine.ts';
 export { type CoordinationMachineConfig, defaultCoordinationMachineConfig } from './machine/machine-config.ts';
 export { machineRange } from './machine/record-key.ts';
-export {
-  createServiceRegistry,
-  type ServiceRegistryOptions,
-} from './registry/backend-service-registry.ts';
+export { createServiceRegistry, type ServiceRegistryOptions } from './registry/backend-service-registry.ts';
 export { LoadBalanceStrategy } from './registry/balancer/balancing-strategy.ts';
 export { defaultOutlierRules } from './registry/balancer/outlier-detector.ts';
 export type { ServiceChannel } from './registry/balancer/service-channel.ts';

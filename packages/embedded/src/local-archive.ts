@@ -1,6 +1,5 @@
-import { ArchiveWriter, Ledger, type Opening } from '@flotilla/archive';
+import { ArchiveWriter, directoryIdOf, Ledger, type Opening } from '@flotilla/archive';
 import { type ArchiveSettings, answerOf, archiveWarningCodes } from '@flotilla/archive/calls';
-import { directoryIdOf } from '@flotilla/archive/internal';
 import type { ClusterReach } from '@flotilla/client/routing';
 import { flotillapb } from '@flotilla/protocol';
 import { keepProcessAlive, poll, type Runtime, retryPolicies } from '@flotilla/runtime';

@@ -14,10 +14,10 @@ import {
   syncDirectory,
 } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import type { Predecessors } from '@flotilla/server/internal';
+import type { Predecessors } from '@flotilla/server';
 import { type LocalNode, openLocalNode } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
-import type { TransactionClient } from '@flotilla/transaction/internal';
+import type { TransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
 import { awaitFirstLeaders } from './first-leaders.ts';
 import type { LocalArchive, LocalArchiveOptions } from './local-archive.ts';

@@ -1,7 +1,6 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { repeatVersionCollection, type VersionCollectionOptions } from '@flotilla/transaction';
-import type { TransactionClient } from '@flotilla/transaction/internal';
+import { repeatVersionCollection, type TransactionClient, type VersionCollectionOptions } from '@flotilla/transaction';
 
 /** How long old versions are kept unless the database has a lifetime of its own, as on the nodes of a cluster. */
 const defaultLifetimeMs = 600_000;

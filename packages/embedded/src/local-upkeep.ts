@@ -1,8 +1,7 @@
 import type { LocalStore } from '@flotilla/client';
 import { type CloseOptions, Deadline, poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import type { LocalNode } from '@flotilla/server/local-node';
-import { createTransactionClient } from '@flotilla/transaction';
-import type { TransactionClient } from '@flotilla/transaction/internal';
+import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
 import type { TransactionStore } from '@flotilla/transaction/store';
 import { awaitFirstLeaders } from './first-leaders.ts';
 import type { LocalArchive } from './local-archive.ts';

@@ -29,7 +29,7 @@ import {
   silentLogger,
   syncDirectory,
 } from '@flotilla/runtime';
-import { sessionFileName, upkeepFileName } from '@flotilla/server/internal';
+import { sessionFileName, upkeepFileName } from '@flotilla/server';
 import { openLocalDatabase } from './local-database.ts';
 import { noteUnusedCopy, unusedCopyIn } from './unused-copy.ts';
 

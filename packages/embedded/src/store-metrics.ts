@@ -1,9 +1,9 @@
 import type { Runtime } from '@flotilla/runtime';
 import { archiveFindings } from '@flotilla/scheduler-client';
-import { registerSizeMetrics } from '@flotilla/server/internal/size-metrics';
 import {
   registerArchiveMetrics,
   registerFindingMetrics,
+  registerSizeMetrics,
   registerStoreMetrics,
   registerTransactionMetrics,
 } from '@flotilla/server/metrics';

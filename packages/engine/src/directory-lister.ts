@@ -1,7 +1,7 @@
 import { closeSync, openSync, readdirSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { devNull } from 'node:os';
-import { lacksDescriptors } from '@flotilla/runtime/internal';
+import { lacksDescriptors } from '@flotilla/runtime';
 
 /**
  * Lists a directory even while the process has no free descriptor, by giving up a spare one for that moment. Most synced writes need no other

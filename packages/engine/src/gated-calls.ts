@@ -6,7 +6,7 @@
 // All other calls, such as `getSync`, a page of an iterator or a put into a batch, check each step or use only what Node-API never refuses.
 // So do the completions of asynchronous calls.
 import { mkdir } from 'node:fs/promises';
-import { callAddon } from '@flotilla/runtime/internal';
+import { callAddon } from '@flotilla/runtime';
 
 type Method = (...args: unknown[]) => unknown;
 

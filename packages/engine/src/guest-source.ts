@@ -3,7 +3,7 @@
 // descendants of a thread before it frees anything of that thread.
 //
 // Invariant: only the host and its descendants have a handle of LevelDB. Any other guest has the host read for it.
-import { isDescendantOf } from '@flotilla/runtime/internal';
+import { isDescendantOf } from '@flotilla/runtime';
 import type { KeyValue } from './engine.ts';
 import type { HostLink } from './host-link.ts';
 import { joinCheckedLevel } from './integrity/open-checked-level.ts';

@@ -6,8 +6,7 @@
 // whose sync has not ended yet, so the earlier writes are made durable before the synced write begins, not together with it.
 //
 // The queue's bound is its callers': each write is awaited by whoever made it, and every maker has a bounded mailbox.
-import { createSystemTimers, nextTurn, poll, retryPolicies } from '@flotilla/runtime';
-import { lacksDescriptors } from '@flotilla/runtime/internal';
+import { createSystemTimers, lacksDescriptors, nextTurn, poll, retryPolicies } from '@flotilla/runtime';
 import type { DiskWork } from './disk-work.ts';
 import type { WriteOptions } from './engine.ts';
 import { EngineError } from './engine-error.ts';

@@ -1,5 +1,4 @@
-import { copyBytes } from '@flotilla/runtime';
-import { unpooled } from '@flotilla/runtime/internal';
+import { copyBytes, unpooled } from '@flotilla/runtime';
 import { walk } from './byte-map.ts';
 import { DiskWork } from './disk-work.ts';
 import type {

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { threadId } from 'node:worker_threads';
-import { removeDrafts } from '@flotilla/runtime/internal';
+import { removeDrafts } from '@flotilla/runtime';
 import { DatabaseHost } from './database-host.ts';
 import { lockDirectory, type Unlock } from './directory-lock.ts';
 import type { Engine } from './engine.ts';

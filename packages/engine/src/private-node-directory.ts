@@ -1,4 +1,4 @@
-import { keepPrivate } from '@flotilla/runtime/internal';
+import { keepPrivate } from '@flotilla/runtime';
 
 /** What any release puts into the directory of a node or of `open`. */
 const folders = /^(kv|log|raft|scheduler|snapshots|history|set-aside|originals-.+|\.flotilla-restoring)$/;

@@ -14,8 +14,7 @@ import {
   threadId,
   type Worker,
 } from 'node:worker_threads';
-import { InvariantError } from '@flotilla/runtime';
-import { joinAddonGate } from '@flotilla/runtime/internal';
+import { InvariantError, joinAddonGate } from '@flotilla/runtime';
 
 const environmentKey = '@flotilla/engine: databases';
 const endsChannel = '@flotilla/engine: ended threads';

@@ -1,4 +1,4 @@
-import { demandFor, doorOf } from '@flotilla/server/internal';
+import { demandFor, doorOf } from '@flotilla/server';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
 import { startMemoryNode } from './memory-node.ts';

@@ -1,5 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
-import type { CloseWaits } from '@flotilla/runtime/internal';
+import type { CloseWaits, Runtime } from '@flotilla/runtime';
 import { type CollectionFactory, TransactionError } from '@flotilla/transaction';
 
 /** What an adapter needs of a database. */

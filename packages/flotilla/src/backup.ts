@@ -5,9 +5,9 @@ import {
   CancelledError,
   ClosedError,
   InvalidArgumentError,
+  optionCheck,
+  type RawClient,
 } from '@flotilla/client';
-import type { RawClient } from '@flotilla/client/internal';
-import { optionCheck } from '@flotilla/client/internal';
 import { isStream, writeWholeFile } from '@flotilla/runtime';
 import { OperatorClient } from '@flotilla/scheduler-client';
 import { type ClusterAccess, linkedRuntime } from './cluster-access.ts';

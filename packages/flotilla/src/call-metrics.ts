@@ -1,5 +1,5 @@
-import { type CallTallies, type CallTally, durationBoundsMs } from '@flotilla/client/internal';
-import { ScrapedMetrics } from '@flotilla/server/internal/scraped-metrics';
+import { type CallTallies, type CallTally, durationBoundsMs } from '@flotilla/client';
+import { ScrapedMetrics } from '@flotilla/server/metrics';
 import type { MetricValueWithName, Registry } from 'prom-client';
 
 const labelNames = ['operation', 'collection', 'index'];

@@ -1,5 +1,4 @@
-import { resolveRawClientConfig } from '@flotilla/client';
-import { namingCaller } from '@flotilla/client/internal';
+import { namingCaller, resolveRawClientConfig } from '@flotilla/client';
 import { createSystemRuntime, optionCheck, type Runtime, silentLogger } from '@flotilla/runtime';
 import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles, findUser } from '@flotilla/security';

@@ -9,8 +9,7 @@ import {
 import { CancelledError } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { PreparedDirectory } from '@flotilla/embedded/archived';
-import { createSystemRuntime, hasCode, optionCheck, parseDuration, silentLogger } from '@flotilla/runtime';
-import { isUrl } from '@flotilla/runtime/internal';
+import { createSystemRuntime, hasCode, isUrl, optionCheck, parseDuration, silentLogger } from '@flotilla/runtime';
 import type { ArchiveOptions } from './archive-options.ts';
 import { warnOfRestoreNote, warnOfRestoreWait } from './restore-warnings.ts';
 

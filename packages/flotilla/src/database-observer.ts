@@ -1,15 +1,7 @@
 import { inspect } from 'node:util';
-import {
-  CallObserver,
-  CallSubject,
-  CallTallies,
-  databaseSpans,
-  listedRows,
-  observed,
-  oneRow,
-} from '@flotilla/client/internal';
+import { CallObserver, CallSubject, CallTallies, databaseSpans, listedRows, observed, oneRow } from '@flotilla/client';
 import type { Clock } from '@flotilla/runtime';
-import { outsideClosures } from '@flotilla/transaction/internal';
+import { outsideClosures } from '@flotilla/transaction';
 import type { ObserveOptions, SlowCall } from './observe-options.ts';
 
 /** The calls of a database's view as bytes. */

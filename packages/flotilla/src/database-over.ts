@@ -1,10 +1,8 @@
 import { createRawClient, resolveRawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRoutes, prepareRoutes } from '@flotilla/client/routing';
-import { coordinatorOver } from '@flotilla/coordination';
-import type { SessionList } from '@flotilla/coordination/internal';
-import { CloseWaits } from '@flotilla/runtime/internal';
-import { createTransactionClient } from '@flotilla/transaction';
-import { homeOf, refusalInClosure, type TransactionClient } from '@flotilla/transaction/internal';
+import { coordinatorOver, type SessionList } from '@flotilla/coordination';
+import { CloseWaits } from '@flotilla/runtime';
+import { createTransactionClient, homeOf, refusalInClosure, type TransactionClient } from '@flotilla/transaction';
 import { Database, type DatabaseParts } from './database.ts';
 import type { ObserveOptions } from './observe-options.ts';
 

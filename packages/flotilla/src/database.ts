@@ -1,6 +1,5 @@
 import { types } from 'node:util';
-import type { BackupSize } from '@flotilla/client';
-import { namingCaller, observeAs, observeMethods, type RawClient } from '@flotilla/client/internal';
+import { type BackupSize, namingCaller, observeAs, observeMethods, type RawClient } from '@flotilla/client';
 import type {
   ConfigCenter,
   CallOptions as CoordinationCall,
@@ -10,31 +9,39 @@ import type {
   ServiceRegistry,
 } from '@flotilla/coordination';
 import { prefixEnd } from '@flotilla/region';
-import { type CloseOptions, type KnownOptions, rangeFlawOf, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
-import { type CloseWaits, type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
-import type {
-  BeginOptions,
-  CollectionCallOptions,
-  DataOf,
-  MigrateOptions,
-  MigrationResult,
-  SnapshotOptions,
-  TransactionBody,
-  TransactionEncoding,
-  TransactionOptions,
-  TypedCollectionFactory,
+import {
+  type CloseOptions,
+  type CloseWaits,
+  type Closing,
+  closeOptionCheck,
+  type KnownOptions,
+  rangeFlawOf,
+  SingleClose,
+  utf8BytesOf,
+  utf8TextOf,
+} from '@flotilla/runtime';
+import {
+  type BeginOptions,
+  type ChangeCalls,
+  type ChangesOptions,
+  type CollectionCallOptions,
+  type CollectionOptions,
+  type DataOf,
+  homeOf,
+  type JoinCalls,
+  type MigrateOptions,
+  type MigrationResult,
+  type MigrationSteps,
+  type QueueCalls,
+  type QueueFactory,
+  refuseInClosures,
+  type SnapshotOptions,
+  type TransactionBody,
+  type TransactionClient,
+  type TransactionEncoding,
+  type TransactionOptions,
+  type TypedCollectionFactory,
 } from '@flotilla/transaction';
-import type {
-  ChangeCalls,
-  ChangesOptions,
-  CollectionOptions,
-  JoinCalls,
-  MigrationSteps,
-  QueueCalls,
-  QueueFactory,
-  TransactionClient,
-} from '@flotilla/transaction/internal';
-import { homeOf, refuseInClosures } from '@flotilla/transaction/internal';
 import { closeWaitsOf } from './adapted-database.ts';
 import { type BackupOptions, backUp } from './backup.ts';
 import type { ClusterAccess } from './cluster-access.ts';

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { isUrl } from '@flotilla/runtime/internal';
+import { isUrl } from '@flotilla/runtime';
 
 /**
  * The path that the first argument of `open` names; `undefined` for a database in memory.

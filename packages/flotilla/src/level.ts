@@ -1,5 +1,4 @@
-import type { CloseOptions } from '@flotilla/runtime';
-import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
+import { type CloseOptions, Closing, closeOptionCheck } from '@flotilla/runtime';
 import type { BatchWrite, KeyCollection, Snapshot, SnapshotOptions } from '@flotilla/transaction';
 import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { type AdaptedDatabase, checkDatabase, closeWaitsOf } from './adapted-database.ts';

@@ -1,12 +1,8 @@
-import { CancelledError, ClosedError, DeadlineExceededError } from '@flotilla/client';
-import type { CallTallies } from '@flotilla/client/internal';
-import { optionCheck } from '@flotilla/client/internal';
+import { type CallTallies, CancelledError, ClosedError, DeadlineExceededError, optionCheck } from '@flotilla/client';
 import type { Admission } from '@flotilla/client/routing';
 import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
-import { registerClientMetrics } from '@flotilla/server/internal/admission-metrics';
-import { joinMetrics } from '@flotilla/server/internal/collector';
-import { registerQueueMetrics } from '@flotilla/server/metrics';
-import type { QueueCalls } from '@flotilla/transaction/internal';
+import { joinMetrics, registerClientMetrics, registerQueueMetrics } from '@flotilla/server/metrics';
+import type { QueueCalls } from '@flotilla/transaction';
 import { Registry } from 'prom-client';
 import { registerCallMetrics } from './call-metrics.ts';
 

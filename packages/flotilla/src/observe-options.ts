@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { RecordedData, SlowCall } from '@flotilla/client/internal';
+import type { RecordedData, SlowCall } from '@flotilla/client';
 
 export type { SlowCall };
 

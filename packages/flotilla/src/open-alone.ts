@@ -1,4 +1,4 @@
-import { revokeFormerSessions } from '@flotilla/coordination/internal';
+import { revokeFormerSessions } from '@flotilla/coordination';
 import { openLocalDatabase, ownerOtherThanRoot } from '@flotilla/embedded';
 import { EngineError } from '@flotilla/engine';
 import { createSystemRuntime, hasCode, silentLogger } from '@flotilla/runtime';

@@ -1,5 +1,4 @@
-import { CancelledError, resolveRawClientConfig } from '@flotilla/client';
-import { namingCaller } from '@flotilla/client/internal';
+import { CancelledError, namingCaller, resolveRawClientConfig } from '@flotilla/client';
 import { guardWorkerThreads, optionCheck } from '@flotilla/runtime';
 import type { ArchiveOptions } from './archive-options.ts';
 import { checkName, type NameOption } from './client-name.ts';

@@ -4,10 +4,10 @@ import {
   ClosedError,
   DeadlineExceededError,
   InvalidArgumentError,
+  optionCheck,
+  type RawClient,
   UnavailableError,
 } from '@flotilla/client';
-import type { RawClient } from '@flotilla/client/internal';
-import { optionCheck } from '@flotilla/client/internal';
 import { metapb } from '@flotilla/protocol';
 import { Deadline, poll, retryPolicies, untilAborted } from '@flotilla/runtime';
 import {

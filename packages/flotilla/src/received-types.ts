@@ -1,20 +1,15 @@
 // The present form of each type that the namespace `Database` names.
 import type * as transactions from '@flotilla/transaction';
-import type {
-  DeclaredCalls,
-  DeclaredIndex,
-  DeclaredReads,
-  DeclaredView,
-  FieldsOf,
-} from '@flotilla/transaction/internal';
+import type { DeclaredCalls, DeclaredIndex, DeclaredReads, DeclaredView, FieldsOf } from '@flotilla/transaction';
 import type * as released from './transaction-types.ts';
 
-export type { QueueWorker as Worker, TransactionQueue } from '@flotilla/transaction';
 export type {
   DeclaredCollection as Collection,
   IndexDeclarations as Indexes,
   Queue,
-} from '@flotilla/transaction/internal';
+  QueueWorker as Worker,
+  TransactionQueue,
+} from '@flotilla/transaction';
 
 /** See `Database.Transaction`. */
 export type Transaction<Data> = DeclaredCalls & released.Transaction<Data>;

@@ -1,6 +1,5 @@
 import { CancelledError } from '@flotilla/client';
-import { createSystemRuntime, optionCheck, parseDuration, parseTime, silentLogger } from '@flotilla/runtime';
-import { isUrl } from '@flotilla/runtime/internal';
+import { createSystemRuntime, isUrl, optionCheck, parseDuration, parseTime, silentLogger } from '@flotilla/runtime';
 import { directoryOf } from './directory-argument.ts';
 import { warnOfRestoreNote, warnOfRestoreWait } from './restore-warnings.ts';
 

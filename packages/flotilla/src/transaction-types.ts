@@ -1,6 +1,6 @@
 // The types of what a database's `transaction`, `begin` and `snapshot` give, for programs that pass them to functions of their own.
 import type * as transactions from '@flotilla/transaction';
-import type { JoinCalls } from '@flotilla/transaction/internal';
+import type { JoinCalls } from '@flotilla/transaction';
 
 /** What the function of `db.transaction` gets. A transaction from `db.begin` is one too. Write `Database.Transaction`. */
 export type Transaction<Data = string> = transactions.TransactionBody<Data> & JoinCalls;

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { dataRange, openClassicLevelEngine, type StoredFamily, userKey } from '@flotilla/engine';
 import { collectionPrefix } from '@flotilla/region';
-import { UpkeepFile } from '@flotilla/server/internal';
+import { UpkeepFile } from '@flotilla/server';
 import { clusterKeyOf, userKeyOf } from '@flotilla/transaction';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { type Database, type OpenOptions, open, restore } from '../src/index.ts';

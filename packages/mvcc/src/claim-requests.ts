@@ -1,7 +1,7 @@
 // Answers the requests by which a transaction takes, renews and releases its claim.
 import { kvrpcpb } from '@flotilla/protocol';
 import type { Timers } from '@flotilla/runtime';
-import { holdsKey } from '@flotilla/txn-format/internal';
+import { holdsKey } from '@flotilla/txn-format';
 import type { ClaimPart, RegionClaim } from './claims/region-claim.ts';
 import { lockedError, maxKeyErrors } from './key-error.ts';
 import { enterRegion } from './region-door.ts';

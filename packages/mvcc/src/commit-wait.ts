@@ -1,5 +1,5 @@
 import type { kvrpcpb } from '@flotilla/protocol';
-import { noteWait } from '@flotilla/runtime/internal';
+import { noteWait } from '@flotilla/runtime';
 import { isShortlyBefore } from '@flotilla/txn-format';
 import type { RegionSteps } from './region-steps.ts';
 

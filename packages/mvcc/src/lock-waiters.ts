@@ -1,7 +1,6 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import type { Runtime } from '@flotilla/runtime';
-import { clientOf } from '@flotilla/runtime/internal';
+import { clientOf, type Runtime } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/txn-format';
 import { WaitingClients } from './holders/waiting-clients.ts';
 

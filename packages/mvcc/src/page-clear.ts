@@ -2,17 +2,27 @@
 // It deletes only what has not changed since the request's version, so that a late copy of the request harms nothing. What it cannot decide
 // alone is left to a transaction of the client.
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
-import { collectionPrefix, compareKeys, indexRowsPrefix, keyText, prefixEnd } from '@flotilla/region';
-import { collectionOfEntry } from '@flotilla/region/internal';
-import { clearingRule, type Decision, type IndexRows, indexedEntry, type Rule } from '@flotilla/txn-format';
+import {
+  collectionOfEntry,
+  collectionPrefix,
+  compareKeys,
+  indexRowsPrefix,
+  keyText,
+  prefixEnd,
+} from '@flotilla/region';
 import {
   type Condition,
+  clearingRule,
+  type Decision,
   decodeCondition,
   holdsKey,
+  type IndexRows,
+  indexedEntry,
   matcherOf,
   RowWorkError,
+  type Rule,
   valueMatcherOf,
-} from '@flotilla/txn-format/internal';
+} from '@flotilla/txn-format';
 import { type EntryWrite, removalOf } from './entries/entry-step.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
 import type { SchemaVersions } from './indexes/schema-versions.ts';

@@ -9,8 +9,7 @@
 // Invariant: a check waits only for steps that commit earlier than its own, so no two wait for each other.
 import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isReservedKey, isReservedRange, keyText } from '@flotilla/region';
-import { expiryOf, laterOf, maxTimestamp } from '@flotilla/txn-format';
-import { holdsRange } from '@flotilla/txn-format/internal';
+import { expiryOf, holdsRange, laterOf, maxTimestamp } from '@flotilla/txn-format';
 import { IntervalTree } from './commits/interval-tree.ts';
 import { fetchTimestamps } from './entries/step-timestamps.ts';
 import type { HeldKeys } from './latches.ts';

@@ -5,8 +5,7 @@
 // Once is enough for a call: each later view is for the same epoch, and so for the same range.
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { clusterKeyOf, compareAsClusterKey } from '@flotilla/txn-format';
-import { holdsKey } from '@flotilla/txn-format/internal';
+import { clusterKeyOf, compareAsClusterKey, holdsKey } from '@flotilla/txn-format';
 import type { RegionOutcome, RegionStorage, RegionView, ReplicaView } from './region-storage.ts';
 
 /** The users' keys that a request names. */

@@ -1,8 +1,7 @@
 import { types } from 'node:util';
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { RequestKind } from '@flotilla/raftstore';
-import { assert, type Runtime } from '@flotilla/runtime';
-import { clientOf, noteWait } from '@flotilla/runtime/internal';
+import { assert, clientOf, noteWait, type Runtime } from '@flotilla/runtime';
 import { expiryOf } from '@flotilla/txn-format';
 import { type KeptKey, KeyClaims, type Writer } from './claims/key-claims.ts';
 import type { ClusterFeatures } from './cluster-features.ts';

@@ -1,8 +1,7 @@
 import type { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import type { IndexRows } from '@flotilla/txn-format';
-import { holdsKey } from '@flotilla/txn-format/internal';
+import { holdsKey, type IndexRows } from '@flotilla/txn-format';
 import type { ClusterFeatures } from './cluster-features.ts';
 import type { HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';

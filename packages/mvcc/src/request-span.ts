@@ -1,8 +1,7 @@
 // Which keys of a request a split by load should keep together.
 import type { kvrpcpb } from '@flotilla/protocol';
 import { type KeySpan, type RequestMeter, sampledKeyBytes } from '@flotilla/raftstore';
-import { collectionPrefix, compareKeys, isEntryKey } from '@flotilla/region';
-import { collectionOfEntry } from '@flotilla/region/internal';
+import { collectionOfEntry, collectionPrefix, compareKeys, isEntryKey } from '@flotilla/region';
 import { clusterKeyOf, queueCollectionPrefix } from '@flotilla/txn-format';
 
 /**

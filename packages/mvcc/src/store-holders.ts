@@ -1,9 +1,7 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText, overlap } from '@flotilla/region';
-import { runBounded } from '@flotilla/runtime';
-import { clientOf } from '@flotilla/runtime/internal';
-import { transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
-import { collectionOfKey } from '@flotilla/txn-format/internal';
+import { clientOf, runBounded } from '@flotilla/runtime';
+import { collectionOfKey, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
 import type { RegionSteps } from './region-steps.ts';
 
 type MayRead = (key: Uint8Array) => boolean;

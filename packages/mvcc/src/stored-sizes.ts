@@ -7,12 +7,12 @@ import {
   hasPrefix,
   indexCatalogKey,
   indexJobsPrefix,
+  indexOfRow,
   type KeyRange,
   prefixEnd,
   splitEntryKey,
   successorOf,
 } from '@flotilla/region';
-import { indexOfRow } from '@flotilla/region/internal';
 import { assert, type Clock } from '@flotilla/runtime';
 import { clusterKeyOf, keyAfterVersions, rowsPrefixOf, userKeyOf } from '@flotilla/txn-format';
 import { enterRegion } from './region-door.ts';

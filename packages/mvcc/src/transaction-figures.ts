@@ -1,5 +1,4 @@
-import { kvrpcpb } from '@flotilla/protocol';
-import { firstKeyError, type KeyErrorFields } from '@flotilla/protocol/internal';
+import { firstKeyError, type KeyErrorFields, kvrpcpb } from '@flotilla/protocol';
 
 /** Counts of a store's transactions since it was opened. */
 export interface TransactionFigures {

@@ -1,10 +1,8 @@
 import { DamageError, type Engine } from '@flotilla/engine';
 import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
-import type { Runtime } from '@flotilla/runtime';
-import { noteWait } from '@flotilla/runtime/internal';
-import { laterOf, leaderTimestamp, withFixedExpiry } from '@flotilla/txn-format';
-import { hasTimeToLive } from '@flotilla/txn-format/internal';
+import { noteWait, type Runtime } from '@flotilla/runtime';
+import { hasTimeToLive, laterOf, leaderTimestamp, withFixedExpiry } from '@flotilla/txn-format';
 import { BackgroundScans } from './background-scans.ts';
 import { answerClaim } from './claim-requests.ts';
 import type { KeptKey, KeyClaims } from './claims/key-claims.ts';

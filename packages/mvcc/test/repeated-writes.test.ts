@@ -2,8 +2,7 @@ import { MemoryEngine } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import { SimulatedWorld } from '@flotilla/runtime';
-import { storedValue } from '@flotilla/txn-format';
-import { fieldsOfBounds } from '@flotilla/txn-format/internal';
+import { fieldsOfBounds, storedValue } from '@flotilla/txn-format';
 import { expect, test, vi } from 'vitest';
 import { createEngineRegionStorage, TransactionStore } from '../src/index.ts';
 

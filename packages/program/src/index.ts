@@ -27,6 +27,7 @@ export { OptionsConfigError, type OptionViolation } from './options-config-error
 export type { ProgramDescription } from './program-description.ts';
 export { commonMeanings, meaningOf, ProgramError, reasonOf } from './program-error.ts';
 export { createProgramLogger, isPrettyLog, type LogOptions, type LogOutput, showsColour } from './program-logger.ts';
+export { ProgramOutput } from './program-output.ts';
 export {
   insecureWarning,
   type Protection,
@@ -34,8 +35,10 @@ export {
   protectionSchema,
   protectionViolations,
 } from './protection.ts';
+export { RunRecord } from './run-record.ts';
 export {
   askToStop,
+  logStopRequest,
   type StopHandlers,
   type StopRequest,
   type SupervisedProcess,

@@ -1,5 +1,4 @@
-import type { Logger } from '@flotilla/runtime';
-import { StandardLog } from '@flotilla/runtime/internal';
+import { type Logger, StandardLog } from '@flotilla/runtime';
 import { createProgramLogger, isPrettyLog, type LogOptions, showsColour } from './program-logger.ts';
 
 /**

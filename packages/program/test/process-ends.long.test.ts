@@ -11,7 +11,7 @@ const cwd = fileURLToPath(new URL('..', import.meta.url));
 function programOf({ before = '', after = '', stop = '' } = {}): string {
   return `
     import { stopOnRequest } from '@flotilla/program';
-    import { logStopRequest, ProgramOutput } from '@flotilla/program/internal';
+    import { logStopRequest, ProgramOutput } from '@flotilla/program';
     ${before}
     const output = new ProgramOutput(process, { logLevel: 'info', logFormat: 'json' });
     stopOnRequest(process, {

@@ -1,6 +1,7 @@
+export { firstKeyError, type KeyErrorFields } from './answer-errors.ts';
 export { busyReason, isBusyBy } from './busy-reason.ts';
 export { commandMethods } from './command-methods.ts';
-export { callOpening, commandOpening } from './command-opening.ts';
+export { callOpening, commandOpening, wholeCallOpening } from './command-opening.ts';
 export * as authpb from './generated/authpb.ts';
 export * as coordinationpb from './generated/coordinationpb.ts';
 export * as coprocessor from './generated/coprocessor.ts';
@@ -21,14 +22,20 @@ export * as v3lockpb from './generated/v3lockpb.ts';
 export { tickAt, tickInStretch, tickOf, ticksIn, timeOfTick } from './released.ts';
 export {
   durationOf,
+  earliestTimeOfPhysical,
   firstTimestampOf,
   type LeadHistory,
   lastTimestampAt,
   lastTimestampOf,
   leadOf,
   msBetween,
+  physicalAt,
+  physicalInStretch,
+  physicalMsIn,
   physicalOf,
+  physicalPartOf,
   timeOf,
+  timeOfPhysical,
   timestampAfter,
   timestampIn,
   timestampOf,

@@ -1,14 +1,13 @@
-import type { Clock } from '@flotilla/runtime';
-import { Line } from '@flotilla/runtime/internal';
-import { TransactionError } from '@flotilla/txn-client';
+import { type Clock, Line } from '@flotilla/runtime';
 import {
   admissionErrors,
   type CallRecord,
   currentCall,
+  TransactionError,
   type Waiter,
   type WaitQueue,
   withinCall,
-} from '@flotilla/txn-client/internal';
+} from '@flotilla/txn-client';
 import type { CheckedJob } from './checked-job.ts';
 import { limits } from './queue-limits.ts';
 

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import type { CollectionShape } from '@flotilla/collection';
 import { bytesOfText, invalid, maxSpanMs, shown } from '@flotilla/collection';
-import { currentCall } from '@flotilla/txn-client/internal';
+import { currentCall } from '@flotilla/txn-client';
 import type { JobOptions } from './queue-calls.ts';
 import { limits } from './queue-limits.ts';
 

@@ -2,6 +2,7 @@ export { queueCollectionPrefix } from '@flotilla/txn-format';
 export { PermanentError } from './job-errors.ts';
 export { QueueActivity } from './queue-activity.ts';
 export type {
+  FailedJob,
   FailedRange,
   Job,
   JobError,
@@ -13,7 +14,10 @@ export type {
   ListedJob,
   NewJob,
   Queue as ClearableQueue,
+  Queue,
+  QueueCalls,
   QueueCounts,
+  QueueFactory,
   QueueSurvey,
   QueueWorker,
   Rate,
@@ -24,15 +28,6 @@ export type {
   WorkOptions,
 } from './queue-calls.ts';
 export type { QueueDependencies, QueueOptions } from './queue-store.ts';
-export { type SurveyedQueue, surveyQueues } from './queue-survey.ts';
-export type {
-  FailedJob,
-  Queue,
-  QueueCalls,
-  QueueFactory,
-  WholeFailedJob,
-  WholeQueue,
-  WholeQueueCalls,
-  WholeQueueFactory,
-} from './released.ts';
+export { queueDependencies, type SurveyedQueue, surveyEachQueue, surveyQueues } from './queue-survey.ts';
+export type { WholeFailedJob, WholeQueue, WholeQueueCalls, WholeQueueFactory } from './released.ts';
 export { StoredQueue } from './stored-queue.ts';

@@ -1,6 +1,6 @@
 import { invalid, shown } from '@flotilla/collection';
 import { TransactionError } from '@flotilla/txn-client';
-import { physicalMsIn } from '@flotilla/txn-format/internal';
+import { physicalMsIn } from '@flotilla/txn-format';
 import type { CheckedJob } from './checked-job.ts';
 import type { JobBytes } from './job-bytes.ts';
 import { type FoundHeld, findJobs } from './job-finder.ts';

@@ -1,6 +1,5 @@
 import { types } from 'node:util';
-import type { TransactionConfig } from '@flotilla/txn-client';
-import { tooManyWrites } from '@flotilla/txn-client/internal';
+import { type TransactionConfig, tooManyWrites } from '@flotilla/txn-client';
 import type { CheckedJob } from './checked-job.ts';
 
 /** Counts the values of the jobs that one transaction is given. Those are written only at its commit, and must not pile up until then. */

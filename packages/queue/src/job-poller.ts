@@ -1,5 +1,4 @@
-import { type Collection, versionBehind } from '@flotilla/collection';
-import { hearRetries } from '@flotilla/collection/internal';
+import { type Collection, hearRetries, versionBehind } from '@flotilla/collection';
 import type { TimerHandle } from '@flotilla/runtime';
 import { type JobOffer, offerOf } from './job-offer.ts';
 import { QueueClock } from './queue-clock.ts';

@@ -1,7 +1,6 @@
 import type { AsyncResource } from 'node:async_hooks';
 import { assert, type TimerHandle } from '@flotilla/runtime';
-import { TransactionError } from '@flotilla/txn-client';
-import type { CallSubject } from '@flotilla/txn-client/internal';
+import { type CallSubject, TransactionError } from '@flotilla/txn-client';
 import { HandlerContext } from './handler-context.ts';
 import { JobAttempt } from './job-attempt.ts';
 import { isPermanent, jobErrorOf } from './job-errors.ts';

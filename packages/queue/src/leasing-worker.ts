@@ -1,8 +1,15 @@
 import { type CollectionCallOptions, callOptions, checkOptions, shown } from '@flotilla/collection';
-import { assert, InvariantError, keepProcessAlive, nextTurn, pauseAfter, type TimerHandle } from '@flotilla/runtime';
-import { Closing, type GiveUpReason } from '@flotilla/runtime/internal';
-import { TransactionError } from '@flotilla/txn-client';
-import type { CallSubject } from '@flotilla/txn-client/internal';
+import {
+  assert,
+  Closing,
+  type GiveUpReason,
+  InvariantError,
+  keepProcessAlive,
+  nextTurn,
+  pauseAfter,
+  type TimerHandle,
+} from '@flotilla/runtime';
+import { type CallSubject, TransactionError } from '@flotilla/txn-client';
 import { HandlerContext } from './handler-context.ts';
 import { type ClockReading, type JobOffer, localMsBefore } from './job-offer.ts';
 import { JobPoller } from './job-poller.ts';

@@ -1,5 +1,5 @@
 // The methods of a queue that are calls, with what an observer has to know of each.
-import { listedRows, oneRow } from '@flotilla/txn-client/internal';
+import { listedRows, oneRow } from '@flotilla/txn-client';
 
 /** The calls of a queue that return a promise. */
 export const queueCalls = {

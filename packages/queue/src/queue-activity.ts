@@ -1,5 +1,4 @@
-import type { CloseOptions } from '@flotilla/runtime';
-import { type CloseWaits, type Closing, defaultCloseMs, type GiveUpReason } from '@flotilla/runtime/internal';
+import { type CloseOptions, type CloseWaits, type Closing, defaultCloseMs, type GiveUpReason } from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
 import type { QueueWorker } from './queue-calls.ts';
 import { limits } from './queue-limits.ts';

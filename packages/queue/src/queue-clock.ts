@@ -1,7 +1,6 @@
 import { parseVersion } from '@flotilla/collection';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { timestampAfter } from '@flotilla/txn-format';
-import { physicalPartOf } from '@flotilla/txn-format/internal';
+import { physicalPartOf, timestampAfter } from '@flotilla/txn-format';
 import { limits } from './queue-limits.ts';
 
 /**

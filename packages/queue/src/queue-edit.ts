@@ -1,7 +1,5 @@
-import type { Collection, CollectionShape, TransactionCollection } from '@flotilla/collection';
-import type { DatabaseTransaction } from '@flotilla/collection/internal';
-import { durationOf, timeOf } from '@flotilla/txn-format';
-import { physicalMsIn } from '@flotilla/txn-format/internal';
+import type { Collection, CollectionShape, DatabaseTransaction, TransactionCollection } from '@flotilla/collection';
+import { durationOf, physicalMsIn, timeOf } from '@flotilla/txn-format';
 import { type DueJob, type DueRecord, isBundle, isSoundBundle, isSoundDue, jobsIn, runsOf } from './job-bundles.ts';
 import type { JobError } from './queue-calls.ts';
 import { QueueClock } from './queue-clock.ts';

@@ -1,10 +1,23 @@
-import type { Collection, CollectionDependencies, WholeCollectionFactory } from '@flotilla/collection';
-import { type CollectionCallOptions, CollectionShape, checkOptions, invalid, shown } from '@flotilla/collection';
-import type { CollectionOptions, DatabaseTransaction } from '@flotilla/collection/internal';
-import { type CloseOptions, type Runtime, utf8TextOf } from '@flotilla/runtime';
-import { CloseWaits, Closing } from '@flotilla/runtime/internal';
-import { type RetryPermit, type TimestampSource, TransactionError, weightOf } from '@flotilla/txn-client';
-import type { Admission } from '@flotilla/txn-client/internal';
+import {
+  type Collection,
+  type CollectionCallOptions,
+  type CollectionDependencies,
+  type CollectionOptions,
+  CollectionShape,
+  checkOptions,
+  type DatabaseTransaction,
+  invalid,
+  shown,
+  type WholeCollectionFactory,
+} from '@flotilla/collection';
+import { type CloseOptions, CloseWaits, Closing, type Runtime, utf8TextOf } from '@flotilla/runtime';
+import {
+  type Admission,
+  type RetryPermit,
+  type TimestampSource,
+  TransactionError,
+  weightOf,
+} from '@flotilla/txn-client';
 import { queueCollectionPrefix, storedValue } from '@flotilla/txn-format';
 import type { JobOffer } from './job-offer.ts';
 import { workerNameOf } from './lease-records.ts';

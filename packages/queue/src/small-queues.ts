@@ -1,7 +1,6 @@
 // A survey of one queue takes a transaction and five scans, which is too much for thousands. Most of so many queues are small. So their keys are
 // listed a page at a time, and a queue that lies within a page is surveyed from that list, with a few gets that share their requests.
-import type { CollectionCallOptions } from '@flotilla/collection';
-import { type DatabaseTransaction, type KeyPage, readKeyPage } from '@flotilla/collection/internal';
+import { type CollectionCallOptions, type DatabaseTransaction, type KeyPage, readKeyPage } from '@flotilla/collection';
 import { queueCollectionPrefix } from '@flotilla/txn-format';
 import type { QueueSurvey } from './queue-calls.ts';
 import { surveyJobs } from './queue-counts.ts';

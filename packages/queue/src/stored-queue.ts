@@ -1,17 +1,25 @@
 import { types } from 'node:util';
-import type { Home } from '@flotilla/collection';
 import {
   callOptions,
   checkOptions,
+  type DatabaseTransaction,
+  type Home,
   invalid,
   isBehindFence,
   joinTransaction,
   type CollectionCallOptions as Options,
+  outsideClosures,
+  refuseInClosures,
   shown,
 } from '@flotilla/collection';
-import { type DatabaseTransaction, outsideClosures, refuseInClosures } from '@flotilla/collection/internal';
-import { TransactionError } from '@flotilla/txn-client';
-import { type CallPlans, observeAs, observeMethods, subjectOf, WaitQueue } from '@flotilla/txn-client/internal';
+import {
+  type CallPlans,
+  observeAs,
+  observeMethods,
+  subjectOf,
+  TransactionError,
+  WaitQueue,
+} from '@flotilla/txn-client';
 import { AddBatcher } from './add-batcher.ts';
 import { type CheckedJob, checkedId, checkedJob, jobOptions } from './checked-job.ts';
 import { checkedTimes } from './cron-times.ts';

@@ -1,6 +1,5 @@
 import { SimulatedWorld } from '@flotilla/runtime';
-import { TransactionError } from '@flotilla/txn-client';
-import { WaitQueue } from '@flotilla/txn-client/internal';
+import { TransactionError, WaitQueue } from '@flotilla/txn-client';
 import { expect, test } from 'vitest';
 import { AddBatcher, type WaitingJob } from '../src/add-batcher.ts';
 import type { CheckedJob } from '../src/checked-job.ts';

@@ -10,6 +10,7 @@ export {
   testRaftStoreConfig,
 } from './config.ts';
 export type { Inconsistency } from './consistency/inconsistency.ts';
+export type { CpuGauge } from './cpu/cpu-gauge.ts';
 export type { CutPairs, StoreCut } from './cut/store-cut.ts';
 export { type DiskRoom, type DiskSpace, NodeDiskSpace } from './disk/disk-space.ts';
 export { initialIndex } from './initial-state.ts';

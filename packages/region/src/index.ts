@@ -1,6 +1,7 @@
 export {
   collectionNameIn,
   collectionOfCatalog,
+  collectionOfEntry,
   collectionOfIndexRange,
   collectionPrefix,
   entriesEnd,
@@ -9,11 +10,13 @@ export {
   indexCatalogKey,
   indexJobKey,
   indexJobsPrefix,
+  indexOfRow,
   indexRowsPrefix,
   isEntryKey,
   isReservedKey,
   isReservedRange,
   lockNameOfFence,
+  ownerPrefixLength,
   reservedEnd,
   reservedStart,
   rewriteKey,
@@ -23,6 +26,7 @@ export {
   compareKeys,
   endsAfter,
   hasPrefix,
+  intersectionOf,
   isKeyInRegion,
   isStrictlyWithin,
   type KeyRange,
@@ -33,14 +37,7 @@ export {
   prefixEnd,
   successorOf,
 } from './key-range.ts';
-export {
-  findPeer,
-  findPeerOnStore,
-  isInitialized,
-  isJoint,
-  mayLead,
-  withLaterEpoch,
-} from './region.ts';
+export { findPeer, findPeerOnStore, isInitialized, isJoint, mayLead, withLaterEpoch } from './region.ts';
 export { epochOf, isEpochStale, isSameEpoch } from './region-epoch.ts';
 export { type RegionEntry, RegionTree } from './region-tree.ts';
 export { isSnapshotHold, maxHeldMs, readSnapshotHold, snapshotHoldPrefix } from './snapshot-hold-record.ts';

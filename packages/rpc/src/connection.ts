@@ -6,8 +6,7 @@
 // - The choice is made before a request is written, so no request is sent twice for it.
 // - One connection for single calls, and one of gRPC, is being made at a time. A caller that gives up does not end the attempt: a busy server
 //   takes few connections in a second, and a new one would queue behind the first.
-import { type CodedMethod, encodeFrame } from '@flotilla/protocol';
-import { wholeCallOpening } from '@flotilla/protocol/internal';
+import { type CodedMethod, encodeFrame, wholeCallOpening } from '@flotilla/protocol';
 import { Deadline, poll, type Runtime, retryPolicies, untilAborted, type Way } from '@flotilla/runtime';
 import { tokenHeader } from '@flotilla/security';
 import type { CallLimits, CallOutcome, OpenStream, StreamEvents } from './call-outcome.ts';

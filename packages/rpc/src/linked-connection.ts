@@ -1,8 +1,6 @@
 import type { Socket } from 'node:net';
-import { Deadline, directWay, type Runtime, untilAborted } from '@flotilla/runtime';
-import { isBuiltInError } from '@flotilla/runtime/internal';
-import { dial, handshakeMs } from '@flotilla/security';
-import { onRetired } from '@flotilla/security/internal';
+import { Deadline, directWay, isBuiltInError, type Runtime, untilAborted } from '@flotilla/runtime';
+import { dial, handshakeMs, onRetired } from '@flotilla/security';
 
 /** An address, and how long to wait for it. */
 export interface LinkedOptions {

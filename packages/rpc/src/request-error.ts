@@ -1,5 +1,4 @@
-import { FlotillaError, hasCode } from '@flotilla/runtime';
-import { lacksDescriptors } from '@flotilla/runtime/internal';
+import { FlotillaError, hasCode, lacksDescriptors } from '@flotilla/runtime';
 import type { Metadata } from '@grpc/grpc-js';
 import { grpcStatus as status } from './grpc/grpc-status.ts';
 

@@ -1,7 +1,6 @@
 import { hostname } from 'node:os';
 import { expect, it } from 'vitest';
-import { createSystemRuntime, silentLogger } from '../src/index.ts';
-import { boundedClient, clientText, unknownClient } from '../src/internal.ts';
+import { boundedClient, clientText, createSystemRuntime, silentLogger, unknownClient } from '../src/index.ts';
 
 it('describes this process', () => {
   const client = createSystemRuntime({ logger: silentLogger, clientName: 'billing' }).describeClient?.();

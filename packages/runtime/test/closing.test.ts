@@ -1,7 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect, it } from 'vitest';
-import { SimulatedWorld } from '../src/index.ts';
-import { CloseWaits, Closing, closeOptionCheck, SingleClose } from '../src/internal.ts';
+import { CloseWaits, Closing, closeOptionCheck, SimulatedWorld, SingleClose } from '../src/index.ts';
 
 const never = new Promise<void>(() => {});
 

@@ -34,6 +34,7 @@ export { type Finding, type FindingKind, findingText, isProblem } from './health
 export { type RegionTally, tallyRegions } from './health/region-tally.ts';
 export { describeCores, describeHotSpot } from './hot-spot.ts';
 export { type InProcessScheduler, InProcessSchedulerClient } from './in-process-scheduler-client.ts';
+export { leaderTrailers } from './leader-hint.ts';
 export {
   ClusterLocations,
   type LocatedProcess,
@@ -154,3 +155,5 @@ export {
 export { ClusterVersionTracker, UnsupportedFeatureError } from './version/cluster-version-tracker.ts';
 export { featureRefusal, type LaggingStores, laggingStores } from './version/lagging-stores.ts';
 export { withConfirmedVersion, withLaterVersions } from './version/recorded-version.ts';
+export { type VersionStatus, versionHoldersText, versionStatusOf } from './version/version-status.ts';
+export { defaultGrownRegionBytes, type WantedSize, wantedSizeOf } from './wanted-size.ts';

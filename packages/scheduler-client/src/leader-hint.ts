@@ -1,4 +1,4 @@
-import type { StatusError } from '@flotilla/rpc/internal';
+import type { StatusError } from '@flotilla/rpc';
 import { isDialable } from '@flotilla/runtime';
 
 /** The trailer by which a member of the scheduler that does not lead refuses a call: where the leading one is, if it knows. */

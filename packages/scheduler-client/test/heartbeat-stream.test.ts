@@ -1,6 +1,5 @@
 import { metapb, schedulerpb } from '@flotilla/protocol';
-import { grpcStatus } from '@flotilla/rpc';
-import { type StreamEvents, statusError } from '@flotilla/rpc/internal';
+import { grpcStatus, type StreamEvents, statusError } from '@flotilla/rpc';
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
 import { beforeEach, expect, test } from 'vitest';
 import { testGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';

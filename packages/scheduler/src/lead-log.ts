@@ -1,5 +1,4 @@
-import type { LeadHistory, schedulerpb } from '@flotilla/protocol';
-import { physicalInStretch, timeOfPhysical } from '@flotilla/protocol/internal';
+import { type LeadHistory, physicalInStretch, type schedulerpb, timeOfPhysical } from '@flotilla/protocol';
 import { decodeJson, encodeJson } from './data-layout.ts';
 
 /** A wall clock that differs by more than this from what the monotonic clock lets expect has been set. */

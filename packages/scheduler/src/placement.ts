@@ -1,7 +1,7 @@
 import { metapb, type schedulerpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
-import { wantedSizeOf } from '@flotilla/scheduler-client/internal';
+import { wantedSizeOf } from '@flotilla/scheduler-client';
 import { RegionScatterer } from './balance/scatterer.ts';
 import { isForLeadersOf } from './balance/scheduler-definition.ts';
 import { Coordinator } from './coordinator/coordinator.ts';

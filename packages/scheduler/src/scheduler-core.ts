@@ -14,8 +14,8 @@ import {
   SchedulerError,
   type StepRequest,
   splitAnswer,
+  wantedSizeOf,
 } from '@flotilla/scheduler-client';
-import { wantedSizeOf } from '@flotilla/scheduler-client/internal';
 import { type Observable, Subject } from 'rxjs';
 import { type Ancestry, decodeAncestry, joinAncestries, noAncestry } from './ancestry.ts';
 import type { SchedulerDefinition } from './balance/scheduler-definition.ts';

@@ -1,5 +1,4 @@
-import type { LeadHistory, schedulerpb } from '@flotilla/protocol';
-import { physicalMsIn } from '@flotilla/protocol/internal';
+import { type LeadHistory, physicalMsIn, type schedulerpb } from '@flotilla/protocol';
 import type { Clock, Logger, TimerHandle, Timers } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { continuedSpan, decodeSpan, encodeSpan, type PhysicalSpan } from './alone-span.ts';

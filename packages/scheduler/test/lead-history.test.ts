@@ -1,5 +1,5 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
-import { physicalAt, timeOfPhysical } from '@flotilla/protocol/internal';
+import { physicalAt, timeOfPhysical } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';

@@ -20,3 +20,4 @@ export { type Demand, type Grant, type KeyArea, type KeySpan, Rights, spanOfKey,
 export { type ConnectedPeer, SecureConnections, tlsOpening } from './secure-connections.ts';
 export { secureContextOptions } from './secure-context.ts';
 export { isOwnHost, siteRefusalOf, type TrustedSites } from './site-guard.ts';
+export { onRetired, TrustWatch } from './trust-watch.ts';

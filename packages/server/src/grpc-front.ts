@@ -2,11 +2,11 @@ import type { Socket } from 'node:net';
 import {
   type GrpcSession,
   GrpcSessions,
+  Http2Openings,
   mostStreams,
   refuseUnknown,
   type ServeCall,
-} from '@flotilla/rpc/internal/server';
-import { Http2Openings } from '@flotilla/rpc/server';
+} from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { Identity } from '@flotilla/security';
 import type { Peer } from './access/call-guard.ts';

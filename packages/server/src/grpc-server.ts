@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { wholeCallOpening } from '@flotilla/protocol/internal';
+import { wholeCallOpening } from '@flotilla/protocol';
 import { type ListenAddress, parseListenAddress } from '@flotilla/rpc';
 import type { GrpcService, PortProtocol } from '@flotilla/rpc/server';
 import { createCallProtocol, createRelayProtocol, http2Preface, openListeningPort } from '@flotilla/rpc/server';

@@ -1,8 +1,7 @@
 import type { Socket } from 'node:net';
 import { types } from 'node:util';
 import { createHttp1Server, type ListenAddress, parseListenAddress } from '@flotilla/rpc';
-import { otherUserRefusal } from '@flotilla/rpc/internal/server';
-import { openListeningPort } from '@flotilla/rpc/server';
+import { openListeningPort, otherUserRefusal } from '@flotilla/rpc/server';
 import type { Certificates, Runtime } from '@flotilla/runtime';
 import { AccessList, Audit, type Demand, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';

@@ -8,24 +8,23 @@ export {
   type ServerErrorCode,
   statusOf,
 } from '@flotilla/rpc';
-export type {
-  CallContext,
-  CallObserver,
-  FramedProtocol,
-  GrpcService,
-  PortProtocol,
-  RequestStream,
-  UnaryHandler,
-} from '@flotilla/rpc/server';
 export {
+  type CallContext,
+  type CallObserver,
   decodeHuffman,
   decodeRequest,
+  type FramedProtocol,
+  type GrpcService,
+  type PortProtocol,
+  type RequestStream,
   routeGrpcLogs,
   serveClientStream,
   serveUnary,
   serveUnimplemented,
+  type UnaryHandler,
   undecoded,
 } from '@flotilla/rpc/server';
+export { connectedClient } from './access/connected-client.ts';
 export {
   defaultServerConfig,
   defaultTransportConfig,
@@ -37,12 +36,11 @@ export {
   testServerConfig,
   testTransportConfig,
 } from './config.ts';
-export {
-  type GrpcServer,
-  type GrpcServerOptions,
-  type ServedOnPort,
-  startGrpcServer,
-} from './grpc-server.ts';
+export { demandFor, demandOf } from './door/demands.ts';
+export { Door, type DoorFigures, type DoorRules, defaultDoorRules, doorOf, openDoor } from './door/door.ts';
+export type { Rank } from './door/ticket.ts';
+export { type GrpcServer, type GrpcServerOptions, type ServedOnPort, startGrpcServer } from './grpc-server.ts';
+export { handOver, type NodeDuties } from './hand-over.ts';
 export {
   type HttpServer,
   type HttpServerOptions,
@@ -50,6 +48,9 @@ export {
   type RefusalOfRequest,
   startHttpServer,
 } from './http-server.ts';
+export { callKinds } from './load/call-kinds.ts';
+export { type Predecessors, sessionFileName } from './local-node/session-file.ts';
+export { UpkeepFile, upkeepFileName } from './local-node/upkeep-file.ts';
 export { registerCallMetrics } from './metrics/call-metrics.ts';
 export { registerLinkMetrics } from './metrics/link-metrics.ts';
 export { registerProcessMetrics } from './metrics/process-metrics.ts';
@@ -62,7 +63,7 @@ export { type Samples, ScrapedMetrics } from './metrics/scraped-metrics.ts';
 export { histogramValuesOf } from './metrics/store-histogram.ts';
 export { type MeasuredStore, registerStoreMetrics } from './metrics/store-metrics.ts';
 export { registerTransactionMetrics } from './metrics/transaction-metrics.ts';
-export type { PortNeighbour } from './port-neighbour.ts';
+export { type PortNeighbour, sharingConnections } from './port-neighbour.ts';
 export { GrpcMemberNetwork } from './scheduler/member-network.ts';
 export {
   discardMember,
@@ -82,7 +83,7 @@ export {
 export { createSchedulerService, type SchedulerServiceOptions } from './scheduler/scheduler-service.ts';
 export { createSchedulingService, type SchedulingServiceOptions } from './scheduler/scheduling-service.ts';
 export { createWaitNotice } from './scheduler/wait-notice.ts';
-export { type AdminServiceOptions, createAdminService, storeStatus } from './store/admin-service.ts';
+export { type AdminServiceOptions, createAdminService, storeStatus, troublesOf } from './store/admin-service.ts';
 export { type ArchiveHandlers, createArchiveService } from './store/archive-service.ts';
 export { createBackupService } from './store/backup-service.ts';
 export { createCommandProtocol } from './store/command-protocol.ts';

@@ -1,13 +1,15 @@
 import type { Socket } from 'node:net';
 import { descriptorBudget } from '@flotilla/rpc';
-import { type GrpcSession, serveBoundMethod, serveByHandler } from '@flotilla/rpc/internal/server';
 import {
   answerOf,
   type BoundMethod,
   type GrpcService,
+  type GrpcSession,
   type Http2Stream,
   handlerOverFrames,
   http2Error,
+  serveBoundMethod,
+  serveByHandler,
 } from '@flotilla/rpc/server';
 import type { Clock } from '@flotilla/runtime';
 import type { Identity } from '@flotilla/security';

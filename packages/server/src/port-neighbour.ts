@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { GrpcSession, ServeCall } from '@flotilla/rpc/internal/server';
+import type { GrpcSession, ServeCall } from '@flotilla/rpc/server';
 import type { Identity } from '@flotilla/security';
 
 /** Another server on the same port, which takes what is not for the port's own services. */

@@ -1,7 +1,6 @@
 import { connect, constants } from 'node:http2';
 import { flotillapb } from '@flotilla/protocol';
-import { RequestError } from '@flotilla/rpc';
-import { Connection } from '@flotilla/rpc/internal';
+import { Connection, RequestError } from '@flotilla/rpc';
 import { frameOf, serveUnary, undecoded } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { Server, ServerCredentials } from '@grpc/grpc-js';

@@ -1,7 +1,6 @@
 import { coordinationpb, etcdserverpb, flotillapb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd, snapshotHoldPrefix } from '@flotilla/region';
-import { SimulatedWorld, silentLogger } from '@flotilla/runtime';
-import { type ClientInfo, unknownClient } from '@flotilla/runtime/internal';
+import { type ClientInfo, SimulatedWorld, silentLogger, unknownClient } from '@flotilla/runtime';
 import { AccessList, Audit, type Grant, Rights } from '@flotilla/security';
 import { Registry } from 'prom-client';
 import { expect, test } from 'vitest';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { type MethodDefinition, metapb, schedulerpb } from '@flotilla/protocol';
-import { GrpcClient } from '@flotilla/rpc/internal';
+import { GrpcClient } from '@flotilla/rpc';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { SchedulerCore, testSchedulerConfig } from '@flotilla/scheduler';
 import {

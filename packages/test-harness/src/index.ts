@@ -78,6 +78,7 @@ export {
   orderTransfer,
 } from './nemesis/membership-chaos.ts';
 export { calmNetwork, cutAtRandom, disturbNetwork, type NetworkChaos } from './nemesis/network-chaos.ts';
+export { CrashEvidence } from './processes/crash-evidence.ts';
 export { findFreeBase, findFreePorts } from './processes/free-ports.ts';
 export { buildGoProgram } from './processes/go-program.ts';
 export { type InstalledPrograms, installedPrograms } from './processes/installed-programs.ts';

@@ -3,11 +3,13 @@ import {
   type LeadHistory,
   lastTimestampOf,
   leadOf,
+  physicalAt,
+  physicalPartOf,
   timeOf,
+  timeOfPhysical,
   timestampAfter,
   type UnknownTimes,
 } from '@flotilla/protocol';
-import { physicalAt, physicalPartOf, timeOfPhysical } from '@flotilla/protocol/internal';
 import { formatTime, parseDuration, parseTime } from '@flotilla/runtime';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { type CallTime, type ClientDependencies, SnapshotReader, TransactionError } from '@flotilla/txn-client';

@@ -5,17 +5,28 @@
 // 3. Each store waits until its replicas have applied those compactions, and rewrites its files.
 //
 // No step leaves a state behind that would have to be undone, so a purge that has failed is simply run again.
-import type { StoreChannels } from '@flotilla/client';
-import { refusedError } from '@flotilla/client/internal';
-import { type ConfinedDependencies, IndexKeeper } from '@flotilla/collection';
-import { removeRetiredRows } from '@flotilla/collection/internal';
-import { flotillapb, type kvrpcpb, type MethodDefinition, metapb } from '@flotilla/protocol';
-import { earliestTimeOfPhysical, physicalPartOf, timeOfPhysical } from '@flotilla/protocol/internal';
+import { refusedError, type StoreChannels } from '@flotilla/client';
+import { type ConfinedDependencies, IndexKeeper, removeRetiredRows } from '@flotilla/collection';
+import {
+  earliestTimeOfPhysical,
+  flotillapb,
+  type kvrpcpb,
+  type MethodDefinition,
+  metapb,
+  physicalPartOf,
+  timeOfPhysical,
+} from '@flotilla/protocol';
 import { maxHeldMs, overlap } from '@flotilla/region';
 import { assert, hasCode, keepProcessAlive, poll, retry, retryPolicies } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { CallTime, codecOf, requireFeature, TransactionError, toTransactionError } from '@flotilla/txn-client';
-import { prepareCollection } from '@flotilla/txn-client/internal';
+import {
+  CallTime,
+  codecOf,
+  prepareCollection,
+  requireFeature,
+  TransactionError,
+  toTransactionError,
+} from '@flotilla/txn-client';
 import { transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
 import { confinedDependenciesOf, type TransactionClientOptions, TransactionRunner } from './transaction-runner.ts';
 import { leastLifetimeMs } from './version-collection.ts';

@@ -1,35 +1,40 @@
-import type {
-  CollectionCallOptions,
-  CollectionDependencies,
-  MigrateOptions,
-  MigrationCalls,
-  MigrationResult,
-  TypedCollectionFactory,
-} from '@flotilla/collection';
 import {
+  type ChangeCalls,
   ChangeFeeds,
+  type ChangesOptions,
+  type CollectionCallOptions,
+  type CollectionDependencies,
+  type CollectionOptions,
   CollectionShape,
-  IndexKeeper,
-  listCollections,
-  listIndexedCollections,
-  migrate,
-  RoutedCollection,
-  type Snapshot,
-  UpdateLines,
-} from '@flotilla/collection';
-import type { ChangeCalls, ChangesOptions, CollectionOptions, MigrationSteps } from '@flotilla/collection/internal';
-import {
   type CollectionSize,
   commitsOf,
   estimateSizes,
+  IndexKeeper,
+  listCollections,
+  listIndexedCollections,
+  type MigrateOptions,
+  type MigrationCalls,
+  type MigrationResult,
+  type MigrationSteps,
+  migrate,
+  RoutedCollection,
   refuseInClosures,
   removeRetiredRows,
-} from '@flotilla/collection/internal';
-import type { QueueDependencies, QueueOptions } from '@flotilla/queue';
-import { QueueActivity, queueCollectionPrefix, StoredQueue } from '@flotilla/queue';
-import { type QueueCalls, type QueueFactory, queueDependencies } from '@flotilla/queue/internal';
-import { assert, type CloseOptions } from '@flotilla/runtime';
-import { Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
+  type Snapshot,
+  type TypedCollectionFactory,
+  UpdateLines,
+} from '@flotilla/collection';
+import {
+  QueueActivity,
+  type QueueCalls,
+  type QueueDependencies,
+  type QueueFactory,
+  type QueueOptions,
+  queueCollectionPrefix,
+  queueDependencies,
+  StoredQueue,
+} from '@flotilla/queue';
+import { assert, type CloseOptions, Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { Transaction, TransactionBody } from '@flotilla/txn-client';
 import {

@@ -1,39 +1,42 @@
 import { inspect } from 'node:util';
-import type { RawClientConfig, StoreChannels } from '@flotilla/client';
-import { currentCall, during } from '@flotilla/client/internal';
+import { currentCall, during, type RawClientConfig, type StoreChannels } from '@flotilla/client';
 import { type CallKind, type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
-import type { CollectionCalls, ConfinedDependencies, Home } from '@flotilla/collection';
-import { DatabaseSnapshot, DatabaseTransaction, homeOf, runAsClosure } from '@flotilla/collection/internal';
+import {
+  type CollectionCalls,
+  type ConfinedDependencies,
+  DatabaseSnapshot,
+  DatabaseTransaction,
+  type Home,
+  homeOf,
+  runAsClosure,
+} from '@flotilla/collection';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
-import { backoffMs, type CloseOptions, TransientMap } from '@flotilla/runtime';
-import { CloseWaits, Closing } from '@flotilla/runtime/internal';
+import { backoffMs, type CloseOptions, CloseWaits, Closing, TransientMap } from '@flotilla/runtime';
 import { ClusterVersionTracker, type SchedulerClient } from '@flotilla/scheduler-client';
-import type {
-  Beginning,
-  ClientDependencies,
-  DataInput,
-  FirstScan,
-  IndexUpkeep,
-  LockOptions,
-  ReadView,
-  Transaction,
-} from '@flotilla/txn-client';
 import {
   admit,
+  type Beginning,
   type BeginOptions,
   CallTime,
   Claim,
+  type ClientDependencies,
   checkBeginOptions,
   checkMs,
   checkSignal,
   type DataCodec,
+  type DataInput,
+  type FirstScan,
   HeartBeats,
   historyStart,
+  type IndexUpkeep,
   LeaderTimestamps,
+  type LockOptions,
   LockResolver,
   NearbyReader,
   NearbyReplicas,
+  optionCheck,
   PresumptionError,
+  type ReadView,
   RegionRequests,
   resolveTransactionConfig,
   routingConfigOf,
@@ -41,11 +44,11 @@ import {
   SnapshotHold,
   SnapshotReader,
   TimestampSource,
+  type Transaction,
   type TransactionConfig,
   TransactionError,
   toTransactionError,
 } from '@flotilla/txn-client';
-import { optionCheck } from '@flotilla/txn-client/internal';
 import { readerAt } from './past-snapshot.ts';
 
 /** The dependencies of a client of transactions. */

@@ -1,4 +1,4 @@
-import { timeOfPhysical } from '@flotilla/protocol/internal';
+import { timeOfPhysical } from '@flotilla/protocol';
 import { type Runtime, repeat } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { TransactionClient } from './transaction-client.ts';

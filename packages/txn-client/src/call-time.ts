@@ -1,5 +1,4 @@
-import type { CallOptions } from '@flotilla/client';
-import { during, overloadedError } from '@flotilla/client/internal';
+import { type CallOptions, during, overloadedError } from '@flotilla/client';
 import type { Admission, RegionCallOptions } from '@flotilla/client/routing';
 import { Deadline, type DeadlineErrors, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';

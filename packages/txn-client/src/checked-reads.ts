@@ -1,7 +1,7 @@
 // The reads that a commit takes along, so that the leader checks them in the step that commits.
 import type { kvrpcpb, metapb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { holdsKey, holdsRange } from '@flotilla/txn-format/internal';
+import { holdsKey, holdsRange } from '@flotilla/txn-format';
 import type { ReadRange } from './claimed-keys.ts';
 
 /** What a store takes beside the writes of one request. */

@@ -1,7 +1,6 @@
 // No call fails because of another's claim. A writer waits for a claim until it has only its reserve of time left, and then overrules the claim.
 
-import { RegionRefusalError } from '@flotilla/client';
-import { during } from '@flotilla/client/internal';
+import { during, RegionRefusalError } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { Deadline } from '@flotilla/runtime';
 import type { CallTime } from './call-time.ts';

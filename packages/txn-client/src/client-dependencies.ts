@@ -1,5 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
-import type { CloseWaits } from '@flotilla/runtime/internal';
+import type { CloseWaits, Runtime } from '@flotilla/runtime';
 import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';

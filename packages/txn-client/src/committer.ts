@@ -2,7 +2,7 @@ import { types } from 'node:util';
 import { RegionRefusalError } from '@flotilla/client';
 import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { textOfRepetitionFailure } from '@flotilla/runtime/internal';
+import { textOfRepetitionFailure } from '@flotilla/runtime';
 import { describedKey, leaderTimestamp, type TransactionFate } from '@flotilla/txn-format';
 import { batchLimitOf, maxWideItems } from './batching.ts';
 import { CallTime } from './call-time.ts';

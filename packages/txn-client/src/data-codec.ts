@@ -1,7 +1,6 @@
 import { types } from 'node:util';
 import { isReservedKey } from '@flotilla/region';
-import { copyToBuffer, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
-import { copyToOwnBuffer } from '@flotilla/runtime/internal';
+import { copyToBuffer, copyToOwnBuffer, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
 import { TransactionConfigError } from './config.ts';
 import { TransactionError } from './transaction-error.ts';
 

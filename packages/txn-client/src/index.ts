@@ -1,9 +1,25 @@
-export { weightOf } from '@flotilla/client/routing';
-export { admit } from './admit.ts';
+export {
+  type CallPlans,
+  type CallRecord,
+  type CallSubject,
+  currentCall,
+  listedRows,
+  observeAs,
+  observeMethods,
+  oneRow,
+  subjectOf,
+  type Waiter,
+  WaitQueue,
+  withinCall,
+} from '@flotilla/client';
+export { type Admission, weightOf } from '@flotilla/client/routing';
+export { isUnimplemented } from '@flotilla/scheduler-client';
+export { admissionErrors, admit } from './admit.ts';
 export { type BeginOptions, checkBeginOptions, checkMs, checkSignal, type LockOptions } from './begin-options.ts';
 export type { BytePair } from './byte-pair.ts';
 export { CallTime } from './call-time.ts';
 export { Claim, type ClaimOutcome } from './claim.ts';
+export { claimIn, yieldToClaim } from './claim-wait.ts';
 export type {
   ClientDependencies,
   CommitBasis,
@@ -30,23 +46,28 @@ export {
 export type { Fence, FenceHolder } from './fences.ts';
 export { HeartBeats } from './heart-beats.ts';
 export { historyStart } from './history-start.ts';
+export { KeyTurn } from './key-turn.ts';
 export { LeaderTimestamps, type WriteId } from './leader-timestamps.ts';
 export { byTransaction, isBadLock, LockResolver, type Locks } from './lock-resolver.ts';
 export { yieldTo } from './lock-wait.ts';
 export { NearbyReplicas } from './nearby/nearby-replicas.ts';
 export { noteBasisOfWrite } from './nearby/seen-answers.ts';
 export { getNearby, goesNearby, NearbyReader } from './nearby-reader.ts';
+export { optionCheck } from './option-check.ts';
+export type { KeyPatch } from './patched-key.ts';
 export { maxPresumedValueBytes, PresumptionError } from './presumptions.ts';
 export type { ByteRange } from './range-scan.ts';
+export { readInParts } from './read-in-parts.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 export { RegionRequests } from './region-requests.ts';
 export { type Collection, Contention, FirstReads, Reservation, Retries, type WriteName } from './released.ts';
-export { requireFeature } from './required-feature.ts';
+export { hasFeature, requireFeature } from './required-feature.ts';
 export { isRestoring } from './restore-mark.ts';
 export { type RetryPermit, RetryQueue } from './retry-queue.ts';
 export { SecondaryCommits } from './secondary-commits.ts';
 export { SnapshotHold } from './snapshot-hold.ts';
 export { type FirstScan, SnapshotReader } from './snapshot-reader.ts';
+export { withinRowLimits } from './store-passes.ts';
 export { TimestampSource } from './timestamp-source.ts';
 export { ClientTransaction } from './transaction.ts';
 export type { EntryAccess, PairReader, Transaction, TransactionBody } from './transaction-calls.ts';
@@ -58,5 +79,5 @@ export {
   toTransactionError,
 } from './transaction-error.ts';
 export type { Beginning } from './transaction-run.ts';
-export { collectVersions, type GarbageCollectionResult } from './version-collector.ts';
-export { type BufferedWrite, WriteBuffer } from './write-buffer.ts';
+export { collectVersions, type GarbageCollectionResult, prepareCollection } from './version-collector.ts';
+export { type BufferedWrite, tooManyWrites, WriteBuffer } from './write-buffer.ts';

@@ -1,4 +1,4 @@
-import { during } from '@flotilla/client/internal';
+import { during } from '@flotilla/client';
 import type { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { CallTime } from './call-time.ts';

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from '@flotilla/client';
 import { asBuffer, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import type { ClientInfo } from '@flotilla/runtime/internal';
+import type { ClientInfo } from '@flotilla/runtime';
 import type { TransactionFate } from '@flotilla/txn-format';
 import { ClaimLine, laterOf, maxTimestamp, msBetween } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';

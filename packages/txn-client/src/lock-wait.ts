@@ -1,8 +1,6 @@
-import type { CallOptions } from '@flotilla/client';
-import { during } from '@flotilla/client/internal';
+import { type CallOptions, during } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { Deadline } from '@flotilla/runtime';
-import { boundedClient, clientText } from '@flotilla/runtime/internal';
+import { boundedClient, clientText, Deadline } from '@flotilla/runtime';
 import { isShortlyBefore } from '@flotilla/txn-format';
 import { admit } from './admit.ts';
 import { CallTime } from './call-time.ts';

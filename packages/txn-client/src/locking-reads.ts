@@ -1,4 +1,4 @@
-import { currentCall } from '@flotilla/client/internal';
+import { currentCall } from '@flotilla/client';
 import { checkMs, type LockOptions } from './begin-options.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';

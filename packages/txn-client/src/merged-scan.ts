@@ -1,5 +1,5 @@
 import { compareKeys, isReservedKey, isReservedRange } from '@flotilla/region';
-import { matcherOf } from '@flotilla/txn-format/internal';
+import { matcherOf } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { ByteRange } from './range-scan.ts';
 import type { ReadSet, ScanProgress } from './read-set.ts';

@@ -1,4 +1,4 @@
-import { optionChecksWith } from '@flotilla/runtime/internal';
+import { optionChecksWith } from '@flotilla/runtime';
 import { TransactionError } from './transaction-error.ts';
 
 /** Makes the check of the options of a call of transactions or snapshots. */

@@ -1,5 +1,5 @@
 import { compareKeys, keyText } from '@flotilla/region';
-import { packPatches } from '@flotilla/txn-format/internal';
+import { packPatches } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { ReadRange } from './claimed-keys.ts';
 import type { TransactionConfig } from './config.ts';

@@ -1,10 +1,8 @@
 import { DamagedDataError, InvalidArgumentError } from '@flotilla/client';
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { assert } from '@flotilla/runtime';
-import { isOverloaded } from '@flotilla/runtime/internal';
-import { laterOf, leaderTimestamp, timestampAfter } from '@flotilla/txn-format';
-import { isUnknownForm } from '@flotilla/txn-format/internal';
+import { assert, isOverloaded } from '@flotilla/runtime';
+import { isUnknownForm, laterOf, leaderTimestamp, timestampAfter } from '@flotilla/txn-format';
 import { maxBatchItems, maxWideItems } from './batching.ts';
 import type { CallTime } from './call-time.ts';
 import { liesIn } from './checked-reads.ts';

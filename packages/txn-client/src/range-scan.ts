@@ -1,8 +1,7 @@
 import type { kvrpcpb, metapb } from '@flotilla/protocol';
 import { compareKeys, isReservedRange, keyBefore, successorOf } from '@flotilla/region';
 import { assert, nextTurn } from '@flotilla/runtime';
-import { clusterKeyOf, compareAsClusterKey, pooledUserKeyOf } from '@flotilla/txn-format';
-import type { Condition } from '@flotilla/txn-format/internal';
+import { type Condition, clusterKeyOf, compareAsClusterKey, pooledUserKeyOf } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';

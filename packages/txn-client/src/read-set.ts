@@ -1,7 +1,6 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isReservedRange, keyText, successorOf } from '@flotilla/region';
-import { runBounded } from '@flotilla/runtime';
-import { unpooled } from '@flotilla/runtime/internal';
+import { runBounded, unpooled } from '@flotilla/runtime';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import type { ReadRange } from './claimed-keys.ts';

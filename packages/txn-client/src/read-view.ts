@@ -1,8 +1,7 @@
 import { types } from 'node:util';
 import { compareKeys, keyText, prefixEnd, successorOf } from '@flotilla/region';
-import { type KnownOptions, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
-import { optionsFlawOf } from '@flotilla/runtime/internal';
-import { type Condition, matcherOf, type Totals } from '@flotilla/txn-format/internal';
+import { type KnownOptions, optionsFlawOf, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
+import { type Condition, matcherOf, type Totals } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';

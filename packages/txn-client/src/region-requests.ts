@@ -1,5 +1,4 @@
-import type { CallOptions } from '@flotilla/client';
-import { firstChoice } from '@flotilla/client/internal';
+import { type CallOptions, firstChoice } from '@flotilla/client';
 import type { Admission, CachedRegion, RegionCaller, RegionDirectory, RegionResponse } from '@flotilla/client/routing';
 import { weightOf } from '@flotilla/client/routing';
 import { kvrpcpb, type MethodDefinition, type metapb } from '@flotilla/protocol';

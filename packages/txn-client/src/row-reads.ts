@@ -1,6 +1,6 @@
 // The reads of a snapshot that select or add up entries. Each gives the same result whether a store or this client looks at the values.
 import { keyText } from '@flotilla/region';
-import { type Condition, countOnly, PassSelection, Totals } from '@flotilla/txn-format/internal';
+import { type Condition, countOnly, PassSelection, Totals } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { ByteRange } from './range-scan.ts';

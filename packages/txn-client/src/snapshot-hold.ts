@@ -8,7 +8,7 @@ import {
   successorOf,
 } from '@flotilla/region';
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
-import { physicalPartOf } from '@flotilla/txn-format/internal';
+import { physicalPartOf } from '@flotilla/txn-format';
 import type { ClientDependencies, Reader } from './client-dependencies.ts';
 
 /**

@@ -1,17 +1,18 @@
 import { types } from 'node:util';
-import { currentCall, during } from '@flotilla/client/internal';
+import { currentCall, during } from '@flotilla/client';
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isReservedKey, keyBefore } from '@flotilla/region';
 import {
   clusterKeyOf,
   leaderTimestamp,
   maxBatchGets,
+  PassSelection,
   pooledUserKeyOf,
+  type RowOrder,
   targetsOfRows,
   transactionKeyEnd,
   transactionKeyStart,
 } from '@flotilla/txn-format';
-import { PassSelection, type RowOrder } from '@flotilla/txn-format/internal';
 import type { BytePair } from './byte-pair.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';

@@ -4,14 +4,14 @@ import { weightOf, weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion, isReservedRange } from '@flotilla/region';
 import { isUnimplemented } from '@flotilla/scheduler-client';
-import { maxBatchGets } from '@flotilla/txn-format';
 import {
   encodeCondition,
   encodeTotalsSpec,
+  maxBatchGets,
   type PassSelection,
   RowWorkError,
   unpackPairs,
-} from '@flotilla/txn-format/internal';
+} from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';

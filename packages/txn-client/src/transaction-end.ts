@@ -1,5 +1,4 @@
-import type { CloseOptions } from '@flotilla/runtime';
-import { Closing } from '@flotilla/runtime/internal';
+import { type CloseOptions, Closing } from '@flotilla/runtime';
 import type { CallTime } from './call-time.ts';
 import { CommitRows } from './commit-rows.ts';
 import { Committer } from './committer.ts';

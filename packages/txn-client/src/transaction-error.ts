@@ -1,7 +1,6 @@
 import { ClientError } from '@flotilla/client';
 import { collectionOfIndexRange } from '@flotilla/region';
-import { copyBytes, FlotillaError } from '@flotilla/runtime';
-import { inheritOverload } from '@flotilla/runtime/internal';
+import { copyBytes, FlotillaError, inheritOverload } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 
 /**

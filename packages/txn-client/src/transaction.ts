@@ -1,8 +1,7 @@
 import { types } from 'node:util';
-import { during } from '@flotilla/client/internal';
+import { during } from '@flotilla/client';
 import { keyText } from '@flotilla/region';
-import type { CloseOptions } from '@flotilla/runtime';
-import { closeOptionCheck } from '@flotilla/runtime/internal';
+import { type CloseOptions, closeOptionCheck } from '@flotilla/runtime';
 import type { BeginOptions, LockOptions } from './begin-options.ts';
 import type { BytePair } from './byte-pair.ts';
 import type { ReadRange, UsedKeys } from './claimed-keys.ts';

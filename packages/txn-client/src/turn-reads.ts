@@ -3,14 +3,13 @@
 //
 // Invariant: each read ends as it would have ended alone. What a store leaves unanswered is asked again, and after a refusal that one
 // read may have caused, each read goes by itself.
-import { currentCall, withinCall } from '@flotilla/client/internal';
+import { currentCall, withinCall } from '@flotilla/client';
 import { type RegionAnswer, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import { afterContinuations } from '@flotilla/runtime';
 import { isUnimplemented } from '@flotilla/scheduler-client';
-import { clusterKeyOf, leaderTimestamp, maxBatchGets, maxBatchScans } from '@flotilla/txn-format';
-import { holdsKey } from '@flotilla/txn-format/internal';
+import { clusterKeyOf, holdsKey, leaderTimestamp, maxBatchGets, maxBatchScans } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import type { RegionRequests, Routable } from './region-requests.ts';

@@ -4,11 +4,11 @@ import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-clie
 import {
   clusterKeyOf,
   firstTimestampOf,
+  physicalPartOf,
   transactionKeyEnd,
   transactionKeyStart,
   userKeyOf,
 } from '@flotilla/txn-format';
-import { physicalPartOf } from '@flotilla/txn-format/internal';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';

@@ -1,5 +1,5 @@
 import { keyText } from '@flotilla/region';
-import { unpooled } from '@flotilla/runtime/internal';
+import { unpooled } from '@flotilla/runtime';
 import type { TransactionConfig } from './config.ts';
 import type { ByteRange } from './range-scan.ts';
 import { SortedNames } from './sorted-names.ts';

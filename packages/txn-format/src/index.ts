@@ -5,7 +5,9 @@ export {
   lastTimestampOf,
   leadOf,
   msBetween,
+  physicalMsIn,
   physicalOf,
+  physicalPartOf,
   tickOf,
   ticksIn,
   timeOf,
@@ -14,8 +16,28 @@ export {
   timestampOf,
 } from '@flotilla/protocol';
 export { type ClaimedKeys, ClaimLine, type ClaimPlace, type NamedRange } from './claim-line.ts';
-export { clearingRule, type Decision, expiryRule, type Rule, ruleOf, type StoredEntry } from './entry-rules.ts';
-export { contentOf, entryValue, expiryOf, numberIn, storedValue, withContent, withFixedExpiry } from './entry-value.ts';
+export {
+  clearingRule,
+  type Decision,
+  expiryRule,
+  fieldsOfBounds,
+  incremented,
+  type Rule,
+  ruleOf,
+  type StoredEntry,
+} from './entry-rules.ts';
+export {
+  contentOf,
+  contentStartOf,
+  entryValue,
+  expiryOf,
+  hasTimeToLive,
+  maxContentBytes,
+  numberIn,
+  storedValue,
+  withContent,
+  withFixedExpiry,
+} from './entry-value.ts';
 export { conditionOf, fieldOfCondition } from './indexes/field-condition.ts';
 export {
   type Backfill,
@@ -55,6 +77,8 @@ export {
   compareAsClusterKey,
   encodeKey,
   encodeVersionedKey,
+  holdsKey,
+  holdsRange,
   isVersionKey,
   keyAfterVersions,
   pooledUserKeyOf,
@@ -65,20 +89,54 @@ export {
   versionOf,
 } from './key-encoding.ts';
 export { type KeyCommit, packCommits, unpackCommits } from './packed-commits.ts';
+export {
+  hasNumberText,
+  isGivenRawJson,
+  isNumberText,
+  isRounded,
+  type NumberText,
+  numberTextOf,
+  parseKeepingNumbers,
+  roundingReason,
+} from './patches/number-text.ts';
+export { absentReason, applyPatch, isPatchPath, type Patch, type PatchRefusal, type Sum } from './patches/patch.ts';
+export { isUnknownForm, packPatches, patchStored, type SentPatch, unpackPatches } from './patches/stored-patch.ts';
 export { queueCollectionPrefix } from './queue-name.ts';
 export { maxBatchGets, maxBatchScans } from './read-batch.ts';
 export { type Ruling, stamped } from './released.ts';
+export { type Condition, ConditionBudget, decodeCondition, encodeCondition } from './rows/condition.ts';
+export { matcherOf, valueMatcherOf } from './rows/matcher.ts';
+export { packPairs, unpackPairs } from './rows/packed-pairs.ts';
+export { PassSelection, type RowOrder } from './rows/pass-selection.ts';
+export { isFieldPath, RowWorkError, rowWorkLimits } from './rows/row-work.ts';
+export { type GroupTotals, Totals } from './rows/totals.ts';
 export {
+  countOnly,
+  decodeTotalsSpec,
+  encodeTotalsSpec,
+  type Grouping,
+  maxTimeZoneLength,
+  type TotalsSpec,
+} from './rows/totals-spec.ts';
+export {
+  collectionOfKey,
   describedKey,
   readableTextOf,
   shownEntryKey,
   shownKey,
+  shownRowKey,
   shownTransactionalKey,
   tupleTextOf,
   withShownKeys,
 } from './shown-key.ts';
 export { type Moment, momentOf, mostMsBetween, renewalPeriodMs, renewalsPerRead } from './staleness.ts';
-export { dateOfSeconds, decodeStructured, isStructured, structuredMark } from './structured-content.ts';
+export {
+  dateOfSeconds,
+  decodeStructured,
+  isStructured,
+  structuredContent,
+  structuredMark,
+} from './structured-content.ts';
 export {
   earlierOf,
   isShortlyBefore,
@@ -90,4 +148,4 @@ export {
   writeTimestamp,
 } from './timestamp.ts';
 export type { TransactionFate } from './transaction-fate.ts';
-export { fitsTuple, type TuplePart, tuplePartsOf, tuplePartText } from './tuple-part.ts';
+export { fitsTuple, type TuplePart, tupleBehind, tuplePartsFrom, tuplePartsOf, tuplePartText } from './tuple-part.ts';

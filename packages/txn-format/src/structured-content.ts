@@ -1,4 +1,4 @@
-import { copyToOwnBuffer, viewInThisRealm } from '@flotilla/runtime/internal';
+import { copyToOwnBuffer, viewInThisRealm } from '@flotilla/runtime';
 import { type DecodeOptions, type EncodeOptions, Token, Tokenizer, Type } from 'cborg';
 import { decode, encode, TAG_DATE_EPOCH, uint8ArrayEncoder } from 'cborg/extended';
 

@@ -1,4 +1,4 @@
-import type { ClientInfo } from '@flotilla/runtime/internal';
+import type { ClientInfo } from '@flotilla/runtime';
 
 /** The status of a transaction; a commit or a rollback is final. */
 export type TransactionFate =

@@ -10,7 +10,7 @@
 // A string is UTF-8. Only the rows of an index can have half of a surrogate pair, which takes three bytes as a character would (WTF-8).
 
 import { keyText } from '@flotilla/region';
-import { copyToOwnBuffer } from '@flotilla/runtime/internal';
+import { copyToOwnBuffer } from '@flotilla/runtime';
 
 /** One part of a tuple. */
 export type TuplePart = string | number | bigint | boolean | Uint8Array;

@@ -1,5 +1,5 @@
 import type { SchedulerMember } from '@flotilla/scheduler';
-import { handOver } from '@flotilla/server/internal';
+import { handOver } from '@flotilla/server';
 import type { TestCluster, TestNode } from '@flotilla/test-harness';
 import { start } from './crashes.ts';
 import { type Fault, randomNode } from './fault-context.ts';

@@ -2,8 +2,7 @@ import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
 import { type kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import type { Random, SimulatedRuntime } from '@flotilla/runtime';
 import type { TestCluster } from '@flotilla/test-harness';
-import type { IndexingClient } from '@flotilla/transaction';
-import type { ChangeCalls, QueueCalls } from '@flotilla/transaction/internal';
+import type { ChangeCalls, IndexingClient, QueueCalls } from '@flotilla/transaction';
 import type { TxnAnswers } from './txn-answers.ts';
 
 /** The surroundings of a client's process. */

@@ -1,11 +1,11 @@
 import type { Rule } from './tree.ts';
 
-/** Index files: a package's index and its `internal.ts` hold explicit named re-exports only. */
+/** Index files: a package's index holds explicit named re-exports only. */
 export const indexFilesRule: Rule = {
   name: 'index files',
   check: (tree) =>
     tree.files
-      .filter((file) => /\/src\/(.*\/)?(index|internal)\.ts$/.test(file.path))
+      .filter((file) => /\/src\/(.*\/)?index\.ts$/.test(file.path))
       .flatMap(({ path, text }) => {
         const rest = text
           .replace(/\/\*\*?[\s\S]*?\*\/|\/\/.*$/gm, '')

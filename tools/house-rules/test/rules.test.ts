@@ -338,7 +338,7 @@ describe('old forms', () => {
     ["import * as old from '../released.ts';", 1],
     ["import { a, type Old as Other } from '@flotilla/runtime';", 1],
     ["export type { Former } from '@flotilla/raft';", 1],
-    ["import type { Old } from '@flotilla/runtime/internal';", 0],
+    ["import type { Old } from '@flotilla/runtime';", 0],
   ])('judges %s in the product, and allows it in tests', (text, count) => {
     expect(check('old forms', [...indexes, source(text)])).toHaveLength(count);
     expect(check('old forms', [...indexes, source(text, 'packages/raft/test/log.test.ts')])).toEqual([]);

@@ -1,5 +1,4 @@
-import { grpcStatus, maxReceivedBytes } from '@flotilla/rpc';
-import { type CalledMethod, openGrpc } from '@flotilla/rpc/internal';
+import { type CalledMethod, grpcStatus, maxReceivedBytes, openGrpc } from '@flotilla/rpc';
 import { Deadline, type Runtime } from '@flotilla/runtime';
 import { tokenHeader } from '@flotilla/security';
 

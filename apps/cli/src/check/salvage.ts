@@ -1,7 +1,6 @@
 import { createCoordinationMachine } from '@flotilla/coordination/machine';
 import { dataRange, dataRanges, userKey } from '@flotilla/engine';
-import type { metapb } from '@flotilla/protocol';
-import { physicalPartOf } from '@flotilla/protocol/internal';
+import { type metapb, physicalPartOf } from '@flotilla/protocol';
 import { gapsBetween, type ReplayedRegion, type ReplayOptions, replayLogs } from '@flotilla/raftstore';
 import type { SchedulerDataSummary } from '@flotilla/scheduler';
 import { lineageNumbersPerMs } from '@flotilla/scheduler-client';

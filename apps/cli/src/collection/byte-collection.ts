@@ -1,5 +1,4 @@
-import type { IndexedCollection } from '@flotilla/transaction';
-import type { TransactionClient } from '@flotilla/transaction/internal';
+import type { IndexedCollection, TransactionClient } from '@flotilla/transaction';
 
 /** A collection whose keys and values are taken as they are stored. A value that a program wrote as JSON is its JSON text. */
 export type ByteCollection = IndexedCollection<Uint8Array, Uint8Array>;

@@ -1,5 +1,5 @@
 import { hasCode } from '@flotilla/runtime';
-import type { CollectionSize } from '@flotilla/transaction/internal';
+import type { CollectionSize } from '@flotilla/transaction';
 import type { DataAccess } from '../cluster-connection.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -46,7 +46,7 @@ export const collectionList: Command<{ readonly sizes?: boolean }> = async (cont
 async function list(context: CommandContext, data: DataAccess, wantsSizes: boolean): Promise<Listing> {
   const limits = { signal: context.interrupt, timeoutMs: context.options.timeoutMs };
   const client = await data.transactions();
-  const readSizes = async () => (await import('@flotilla/transaction/internal')).collectionSizes(client, limits);
+  const readSizes = async () => (await import('@flotilla/transaction')).collectionSizes(client, limits);
   let collections: readonly string[];
   try {
     collections = await client.collections(limits);

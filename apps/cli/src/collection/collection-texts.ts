@@ -1,18 +1,20 @@
 import type { Pair } from '@flotilla/client';
 import { prefixEnd } from '@flotilla/region';
 import { assert, utf8TextOf } from '@flotilla/runtime';
-import { encodeTuple, fieldOfText } from '@flotilla/transaction';
-import { decodedContent, isStructured } from '@flotilla/transaction/internal';
 import {
   type CollectionKinds,
   type CollectionSample,
   contentOfText,
+  decodedContent,
+  encodeTuple,
+  fieldOfText,
+  isStructured,
   keyKindOf,
   kindsOf,
   misfitOf,
   sampleOf,
   tupleOfText,
-} from '@flotilla/transaction/internal/text';
+} from '@flotilla/transaction';
 import type { KeyRange, KeyReads } from '../cluster-connection.ts';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';

@@ -7,8 +7,8 @@ import {
   indexAsJson,
   indexText,
   shownEntryKey,
+  type TransactionClient,
 } from '@flotilla/transaction';
-import type { TransactionClient } from '@flotilla/transaction/internal';
 import { printPages } from '../command/scan.ts';
 import {
   type Command,

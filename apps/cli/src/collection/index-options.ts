@@ -1,5 +1,4 @@
-import { fieldOfText, type IndexPart } from '@flotilla/transaction';
-import type { IndexOptions } from '@flotilla/transaction/internal';
+import { fieldOfText, type IndexOptions, type IndexPart } from '@flotilla/transaction';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 

@@ -1,7 +1,7 @@
 // The cells of each file suggest types of their own, so `12345` is text below `01234` and a number in the next file. A collection has no
 // schema that could decide. Its documents tell which types the earlier files have had.
 import { hasCode } from '@flotilla/runtime';
-import { decodedContent } from '@flotilla/transaction/internal';
+import { decodedContent } from '@flotilla/transaction';
 import type { KeyReads } from '../cluster-connection.ts';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';

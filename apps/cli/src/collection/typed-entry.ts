@@ -8,9 +8,17 @@
 // Without `--typed`, a line whose `key` and `value` are base64 has `tuple` and `document` beside them, for reading only.
 import { isDeepStrictEqual, types } from 'node:util';
 import { utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
-import { decodeTuple, encodeTuple, structuredText, tupleTextOf } from '@flotilla/transaction';
-import { decodedContent, encodeStructured, isStructured } from '@flotilla/transaction/internal';
-import { typedJsonOf, valueOfTypedJson } from '@flotilla/transaction/internal/text';
+import {
+  decodedContent,
+  decodeTuple,
+  encodeStructured,
+  encodeTuple,
+  isStructured,
+  structuredText,
+  tupleTextOf,
+  typedJsonOf,
+  valueOfTypedJson,
+} from '@flotilla/transaction';
 import { jsonPair } from '../command/json-pair.ts';
 import { expiryField } from '../load/expiry-field.ts';
 import { compactJson, membersOf } from '../load/json-members.ts';

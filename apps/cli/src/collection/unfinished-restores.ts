@@ -1,7 +1,6 @@
 // A collection is restored in many transactions. From before the first to after the last, it has an entry in the collection
 // `restores:unfinished`. That entry tells people that the collection is not whole, and lets the same restore go on.
-import type { IndexedCollection } from '@flotilla/transaction';
-import type { TransactionClient } from '@flotilla/transaction/internal';
+import type { IndexedCollection, TransactionClient } from '@flotilla/transaction';
 import type { CommandContext } from '../command-context.ts';
 
 /** The name of the collection of unfinished restores. Its keys are the names of their targets. */

@@ -1,4 +1,4 @@
-import { type VersionStatus, versionHoldersText } from '@flotilla/scheduler-client/internal';
+import { type VersionStatus, versionHoldersText } from '@flotilla/scheduler-client';
 
 /** One line for the version, and one for each cause that holds it back. */
 export function renderVersion(status: VersionStatus): string {

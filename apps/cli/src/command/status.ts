@@ -9,8 +9,8 @@ import {
   labelsOfStore,
   type RegionWithLeader,
   type ToleranceFacts,
+  versionStatusOf,
 } from '@flotilla/scheduler-client';
-import { versionStatusOf } from '@flotilla/scheduler-client/internal';
 import { archiveJson, archiveLine } from '../archive/archive-status.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';

@@ -1,4 +1,4 @@
-import { isBuiltInError } from '@flotilla/runtime/internal';
+import { isBuiltInError } from '@flotilla/runtime';
 import { expiryField } from './expiry-field.ts';
 import type { InputRecord } from './input-record.ts';
 import {

@@ -1,4 +1,4 @@
-import { isBuiltInError } from '@flotilla/runtime/internal';
+import { isBuiltInError } from '@flotilla/runtime';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import type { LoadInput } from './load-input.ts';

@@ -1,10 +1,12 @@
 import {
   type CollectionCallOptions,
+  type FailedJob,
   type JobStateName,
+  type Queue,
   queueCollectionPrefix,
   surveyQueues,
+  type TransactionClient,
 } from '@flotilla/transaction';
-import type { FailedJob, Queue, TransactionClient } from '@flotilla/transaction/internal';
 import { type Command, type CommandContext, CommandError, printOk, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { shortDuration } from '../load/progress.ts';

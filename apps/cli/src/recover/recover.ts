@@ -1,7 +1,6 @@
 import { machineRange } from '@flotilla/coordination/machine';
 import { nodeFormats, writeDirectoryMarker } from '@flotilla/engine';
-import type { flotillapb } from '@flotilla/protocol';
-import { timeOfPhysical } from '@flotilla/protocol/internal';
+import { type flotillapb, timeOfPhysical } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion } from '@flotilla/region';
 import { isDialable } from '@flotilla/runtime';
 import { joinAncestries, noAncestry, timestampAfterLoss } from '@flotilla/scheduler';

@@ -1,5 +1,5 @@
 // What `flotilla top` prints: a summary and four tables, which fit the screen.
-import type { LoadFigures, LoadView } from '@flotilla/transaction/internal';
+import type { LoadFigures, LoadView } from '@flotilla/transaction';
 import type { Terminal, TextStyle } from '../terminal.ts';
 import { shownText } from '../terminal-filter.ts';
 import { shortened, wrapped } from '../text-width.ts';

@@ -1,5 +1,5 @@
 import { repeat } from '@flotilla/runtime';
-import type { LoadOrder, LoadView } from '@flotilla/transaction/internal';
+import type { LoadOrder, LoadView } from '@flotilla/transaction';
 import { type Command, type CommandContext, printResult, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';

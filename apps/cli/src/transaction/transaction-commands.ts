@@ -1,4 +1,4 @@
-import type { HoldingTransaction } from '@flotilla/transaction/internal';
+import type { HoldingTransaction } from '@flotilla/transaction';
 import { type Command, CommandError, printResult, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { counted, shortDuration } from '../load/progress.ts';

@@ -3,8 +3,7 @@ import { MemorySnapshotDirectory, openRaftStore } from '@flotilla/raftstore';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { MockScheduler } from '@flotilla/scheduler-client';
 import { createLocalStore } from '@flotilla/server/local-store';
-import { createTransactionClient, type IndexingClient } from '@flotilla/transaction';
-import type { QueueCalls } from '@flotilla/transaction/internal';
+import { createTransactionClient, type IndexingClient, type QueueCalls } from '@flotilla/transaction';
 import { openTransactionStore } from '@flotilla/transaction/store';
 
 /** Transactions over a real store in memory. */

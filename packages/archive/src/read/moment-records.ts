@@ -12,8 +12,7 @@
 import type { MachineRecordPair } from '@flotilla/coordination/machine';
 import { isLockRecord, recordsOfPut } from '@flotilla/mvcc';
 import { flotillapb, type raft_serverpb } from '@flotilla/protocol';
-import { collectionOfCatalog, transactionalKeyLength } from '@flotilla/region';
-import { indexOfRow } from '@flotilla/region/internal';
+import { collectionOfCatalog, indexOfRow, transactionalKeyLength } from '@flotilla/region';
 import { clusterKeyOf, decodeCatalog, pooledUserKeyOf, unpackCommits } from '@flotilla/txn-format';
 import { archiveRecordKey } from '../archive-record.ts';
 import type { Block } from '../format/file-content.ts';

@@ -4,12 +4,11 @@ import {
   createRawClient,
   type MachineClient,
   type Pair,
+  type RawClient,
   restoreMarkKey,
 } from '@flotilla/client';
-import type { RawClient } from '@flotilla/client/internal';
 import type { ClusterReach } from '@flotilla/client/routing';
-import { coordinationpb, timestampIn } from '@flotilla/protocol';
-import { physicalPartOf } from '@flotilla/protocol/internal';
+import { coordinationpb, physicalPartOf, timestampIn } from '@flotilla/protocol';
 import {
   clusterVersionOf,
   featureRefusal,

@@ -13,8 +13,7 @@
 // - While a call waits, a tick is due. So the wait ends even if no request does.
 
 import { keyText } from '@flotilla/region';
-import { assert, type TimerHandle } from '@flotilla/runtime';
-import { isAbortSignal, Line } from '@flotilla/runtime/internal';
+import { assert, isAbortSignal, Line, type TimerHandle } from '@flotilla/runtime';
 import { during } from '../observe/call-record.ts';
 import type { RegionCallOptions } from '../region-request.ts';
 import { AdmittedCall } from './admitted-call.ts';

@@ -1,4 +1,4 @@
-import { Line } from '@flotilla/runtime/internal';
+import { Line } from '@flotilla/runtime';
 
 /** The calls of further bursts share the last line. */
 const mostLines = 8;

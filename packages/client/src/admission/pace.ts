@@ -1,5 +1,4 @@
-import type { Clock } from '@flotilla/runtime';
-import { DelayLimit } from '@flotilla/runtime/internal';
+import { type Clock, DelayLimit } from '@flotilla/runtime';
 
 /** Requests that wait this long at the stores keep those busy, and hardly slow down a transaction. */
 const targetWaitMs = 15;

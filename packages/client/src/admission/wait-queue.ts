@@ -1,5 +1,13 @@
-import { DeadlineQueue, joinAbort, type QueuedDeadline, type Runtime, type TimerHandle } from '@flotilla/runtime';
-import { Backlog, Line, type Link } from '@flotilla/runtime/internal';
+import {
+  Backlog,
+  DeadlineQueue,
+  joinAbort,
+  Line,
+  type Link,
+  type QueuedDeadline,
+  type Runtime,
+  type TimerHandle,
+} from '@flotilla/runtime';
 import { overloadedError, type UnavailableError } from '../client-error.ts';
 import type { Destination } from './workload.ts';
 

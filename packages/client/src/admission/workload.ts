@@ -3,8 +3,7 @@
 // A store does not say that a request waits. Its leader may hang or have lost its majority, or the request may wait there for a lock.
 // So a request is taken for stuck once it has been under way several times as long as the slowest that its destination has lately served.
 // Under overload all answers are slow, and no request is stuck.
-import { assert } from '@flotilla/runtime';
-import { Line, type Link } from '@flotilla/runtime/internal';
+import { assert, Line, type Link } from '@flotilla/runtime';
 import { RetryTurns } from '../retry-turns.ts';
 
 /** A request is stuck after this many times the ticks of a slow answer, within these bounds. */

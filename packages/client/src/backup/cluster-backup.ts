@@ -1,5 +1,4 @@
-import { flotillapb, timestampIn } from '@flotilla/protocol';
-import { physicalPartOf } from '@flotilla/protocol/internal';
+import { flotillapb, physicalPartOf, timestampIn } from '@flotilla/protocol';
 import { type FileWrite, type Runtime, whenAborted } from '@flotilla/runtime';
 import {
   type OperatorClient,

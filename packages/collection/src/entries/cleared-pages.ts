@@ -1,10 +1,17 @@
 // Has the leaders of a range delete its entries, a page for each request.
-import { currentCall } from '@flotilla/client/internal';
+import { currentCall } from '@flotilla/client';
 import { weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, successorOf } from '@flotilla/region';
-import { byTransaction, type CallTime, type ClientDependencies, TransactionError, yieldTo } from '@flotilla/txn-client';
-import { claimIn, yieldToClaim } from '@flotilla/txn-client/internal';
+import {
+  byTransaction,
+  type CallTime,
+  type ClientDependencies,
+  claimIn,
+  TransactionError,
+  yieldTo,
+  yieldToClaim,
+} from '@flotilla/txn-client';
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import { keyBehind } from './entry-ranges.ts';

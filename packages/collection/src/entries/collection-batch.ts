@@ -1,7 +1,12 @@
 import { types } from 'node:util';
-import type { BytePair, EntryAccess, TransactionConfig } from '@flotilla/txn-client';
-import { TransactionError, WriteBuffer } from '@flotilla/txn-client';
-import { readInParts } from '@flotilla/txn-client/internal';
+import {
+  type BytePair,
+  type EntryAccess,
+  readInParts,
+  type TransactionConfig,
+  TransactionError,
+  WriteBuffer,
+} from '@flotilla/txn-client';
 import { checkOptions, invalid, shown, shownKind } from '../call-options.ts';
 import type { BatchWrite } from './batch-write.ts';
 import type { CollectionShape } from './collection-shape.ts';

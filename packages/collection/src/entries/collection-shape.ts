@@ -1,16 +1,17 @@
 import { types } from 'node:util';
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
-import { copyToBuffer } from '@flotilla/runtime';
-import { utf8TextFrom } from '@flotilla/runtime/internal';
+import { copyToBuffer, utf8TextFrom } from '@flotilla/runtime';
 import type { BytePair, ByteRange } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
-import { expiryOf, maxCollectionNameLength, numberIn } from '@flotilla/txn-format';
 import {
   contentStartOf,
+  expiryOf,
   hasNumberText,
+  maxCollectionNameLength,
   maxContentBytes as maxValueBytes,
+  numberIn,
   parseKeepingNumbers,
-} from '@flotilla/txn-format/internal';
+} from '@flotilla/txn-format';
 import { checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
 import { withStoredDigits } from '../values/stored-digits.ts';
 import { decodeTupleFrom, encodeTupleBehind } from '../values/tuple-key.ts';

@@ -1,12 +1,20 @@
 // The two calls on a single key. Each is one request to the key's leader, unless a transaction's lock or claim is in the way. A write for which the
 // leader fetches no timestamp asks the scheduler first.
-import { currentCall } from '@flotilla/client/internal';
+import { currentCall } from '@flotilla/client';
 import { weightOf } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { textOfRepetitionFailure } from '@flotilla/runtime/internal';
-import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
-import { SnapshotReader, TransactionError, yieldTo } from '@flotilla/txn-client';
-import { claimIn, KeyTurn, yieldToClaim } from '@flotilla/txn-client/internal';
+import { textOfRepetitionFailure } from '@flotilla/runtime';
+import {
+  type BytePair,
+  type CallTime,
+  type ClientDependencies,
+  claimIn,
+  KeyTurn,
+  SnapshotReader,
+  TransactionError,
+  yieldTo,
+  yieldToClaim,
+} from '@flotilla/txn-client';
 import { clusterKeyOf, leaderTimestamp, maxTimestamp, snapshotTooOld } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
 import { mismatchIn } from './index-mismatch.ts';

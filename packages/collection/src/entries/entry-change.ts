@@ -2,10 +2,9 @@
 
 import { isDeepStrictEqual, types } from 'node:util';
 import type { kvrpcpb } from '@flotilla/protocol';
-import { isPlainObject } from '@flotilla/runtime/internal';
+import { isPlainObject } from '@flotilla/runtime';
 import { type BytePair, TransactionError } from '@flotilla/txn-client';
-import { contentOf } from '@flotilla/txn-format';
-import { incremented } from '@flotilla/txn-format/internal';
+import { contentOf, incremented } from '@flotilla/txn-format';
 import { invalid, shown, shownKind } from '../call-options.ts';
 import type { CollectionShape } from './collection-shape.ts';
 import { refusalError } from './increment-bounds.ts';

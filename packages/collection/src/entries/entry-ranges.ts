@@ -1,5 +1,5 @@
 // Calls on ranges of a collection, which go from region to region.
-import { currentCall } from '@flotilla/client/internal';
+import { currentCall } from '@flotilla/client';
 import { weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
 import {
@@ -11,9 +11,19 @@ import {
   splitEntryKey,
   successorOf,
 } from '@flotilla/region';
-import type { BytePair, ByteRange, ClientDependencies, NearbyReader } from '@flotilla/txn-client';
-import { byTransaction, CallTime, SnapshotReader, toTransactionError, yieldTo } from '@flotilla/txn-client';
-import { claimIn, yieldToClaim } from '@flotilla/txn-client/internal';
+import {
+  type BytePair,
+  type ByteRange,
+  byTransaction,
+  CallTime,
+  type ClientDependencies,
+  claimIn,
+  type NearbyReader,
+  SnapshotReader,
+  toTransactionError,
+  yieldTo,
+  yieldToClaim,
+} from '@flotilla/txn-client';
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions } from '../call-options.ts';
 import type { StoredRange } from './collection-shape.ts';

@@ -1,6 +1,6 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { TransactionError } from '@flotilla/txn-client';
-import { absentReason, type PatchRefusal } from '@flotilla/txn-format/internal';
+import { absentReason, type PatchRefusal } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import { type ExpiryOptions, expiryOptions } from './write-expiry.ts';
 

@@ -1,6 +1,11 @@
-import type { ClientDependencies } from '@flotilla/txn-client';
-import { CallTime, requireFeature, SnapshotReader, TransactionError } from '@flotilla/txn-client';
-import { hasFeature } from '@flotilla/txn-client/internal';
+import {
+  CallTime,
+  type ClientDependencies,
+  hasFeature,
+  requireFeature,
+  SnapshotReader,
+  TransactionError,
+} from '@flotilla/txn-client';
 import type { CollectionCallOptions } from '../call-options.ts';
 
 /**

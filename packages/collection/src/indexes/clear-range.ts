@@ -1,5 +1,5 @@
 // A bound that is missing by mistake must not make `clear` delete everybody's entries.
-import { unknownOption } from '@flotilla/runtime/internal';
+import { unknownOption } from '@flotilla/runtime';
 import { callOptions, checkRange, invalid, shown } from '../call-options.ts';
 import { boundOptions } from '../entries/collection-shape.ts';
 import { equalParts } from '../entries/part-bounds.ts';

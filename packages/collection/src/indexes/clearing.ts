@@ -9,9 +9,14 @@
 // | no index, or the region of the entry holds its rows           | the leader, a page for each command                  |
 // | otherwise                                                     | a transaction for each page that a leader has found  |
 import { successorOf } from '@flotilla/region';
-import { type BytePair, type ClientTransaction, type SnapshotReader, TransactionError } from '@flotilla/txn-client';
-import { isUnimplemented } from '@flotilla/txn-client/internal';
-import { type Condition, encodeCondition } from '@flotilla/txn-format/internal';
+import {
+  type BytePair,
+  type ClientTransaction,
+  isUnimplemented,
+  type SnapshotReader,
+  TransactionError,
+} from '@flotilla/txn-client';
+import { type Condition, encodeCondition } from '@flotilla/txn-format';
 import { type CollectionCallOptions, shown } from '../call-options.ts';
 import { type ClearOrder, clearedPages } from '../entries/cleared-pages.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';

@@ -2,8 +2,7 @@ import { weightOfRange } from '@flotilla/client/routing';
 import type { metapb } from '@flotilla/protocol';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { firstWhere } from '@flotilla/runtime';
-import type { CallTime, ClientDependencies } from '@flotilla/txn-client';
-import { isUnimplemented } from '@flotilla/txn-client/internal';
+import { type CallTime, type ClientDependencies, isUnimplemented } from '@flotilla/txn-client';
 import { clusterKeyOf, compareAsClusterKey, type StoredPair } from '@flotilla/txn-format';
 
 /**

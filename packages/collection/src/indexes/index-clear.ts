@@ -1,7 +1,7 @@
 // The `clear` of an index. The rows of one snapshot name the candidates, so the call ends however much others write, and misses no entry that
 // moves within the range. Whoever deletes a candidate, a leader or a transaction, first checks that it still lies in the range.
 
-import { observeMethods } from '@flotilla/client/internal';
+import { observeMethods } from '@flotilla/client';
 import { weightOfRange } from '@flotilla/client/routing';
 import { compareKeys, keyOfText, keyText } from '@flotilla/region';
 import { admit, type BytePair } from '@flotilla/txn-client';

@@ -1,5 +1,5 @@
 // Between the options of `createIndex` and an index as the catalog has it.
-import { isPlainObject } from '@flotilla/runtime/internal';
+import { isPlainObject } from '@flotilla/runtime';
 import {
   catalogLimits,
   conditionOf,

@@ -1,7 +1,6 @@
 import { types } from 'node:util';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { endsAfter, indexCatalogKey, indexRowsPrefix, keyText, prefixEnd } from '@flotilla/region';
-import { collectionOfEntry } from '@flotilla/region/internal';
+import { collectionOfEntry, endsAfter, indexCatalogKey, indexRowsPrefix, keyText, prefixEnd } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
 import type {
   BufferedWrite,
@@ -16,6 +15,7 @@ import { type BytePair, maxReadsUnderWay, PresumptionError, TransactionError } f
 import {
   clusterKeyOf,
   decodeCatalog,
+  hasTimeToLive,
   type IndexCatalog,
   type IndexedEntry,
   IndexRows,
@@ -23,7 +23,6 @@ import {
   type StoredIndex,
   withFixedExpiry,
 } from '@flotilla/txn-format';
-import { hasTimeToLive } from '@flotilla/txn-format/internal';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { freshReader } from '../entries/timed-call.ts';
 import { EntryChanges, type RowCount } from './entry-changes.ts';

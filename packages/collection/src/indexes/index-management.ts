@@ -1,6 +1,6 @@
 // Creating, listing and dropping the indexes of a collection.
 
-import { isPlainObject } from '@flotilla/runtime/internal';
+import { isPlainObject } from '@flotilla/runtime';
 import { requireFeature, TransactionError } from '@flotilla/txn-client';
 import { catalogLimits, type IndexCatalog, IndexRows, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';

@@ -1,7 +1,7 @@
-import { type CallPlans, observeMethods } from '@flotilla/client/internal';
+import { type CallPlans, observeMethods } from '@flotilla/client';
 import { weightOfRange } from '@flotilla/client/routing';
 import { compareKeys, indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
-import { isPlainObject } from '@flotilla/runtime/internal';
+import { isPlainObject } from '@flotilla/runtime';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, IndexRows, RowSelection } from '@flotilla/txn-format';

@@ -4,8 +4,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import type { CallTime } from '@flotilla/txn-client';
 import { TransactionError, toTransactionError } from '@flotilla/txn-client';
-import type { Decision } from '@flotilla/txn-format';
-import { isUnknownForm } from '@flotilla/txn-format/internal';
+import { type Decision, isUnknownForm } from '@flotilla/txn-format';
 import { type EntryWrite, type WrittenEntry, writeEntry } from '../entries/entry-calls.ts';
 import type { EntryChange } from '../entries/entry-change.ts';
 import type { LeftEntry } from '../entries/update-lines.ts';

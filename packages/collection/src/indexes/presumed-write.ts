@@ -2,8 +2,7 @@
 // of a new entry is one request. Any other write first looks at the entry, without a quorum, since the prewrite checks what it has seen.
 import { kvrpcpb } from '@flotilla/protocol';
 import { type BytePair, type CallTime, noteBasisOfWrite, TransactionError } from '@flotilla/txn-client';
-import { type Decision, ruleOf } from '@flotilla/txn-format';
-import { hasTimeToLive } from '@flotilla/txn-format/internal';
+import { type Decision, hasTimeToLive, ruleOf } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
 import { readEntry, type WrittenEntry } from '../entries/entry-calls.ts';
 import type { LeftEntry } from '../entries/update-lines.ts';

@@ -1,7 +1,7 @@
 // A lookup in a unique index needs no snapshot. An entry that has the fields at some moment of the call is the answer, since no other has
 // them then. And there is no such entry if the row is absent at some moment, provided that the index is ready from before until after.
 
-import { currentCall } from '@flotilla/client/internal';
+import { currentCall } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { indexCatalogKey } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';

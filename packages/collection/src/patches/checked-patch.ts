@@ -1,6 +1,6 @@
 // From the argument of `patch` to a patch as data.
-import { isPlainObject } from '@flotilla/runtime/internal';
-import { isPatchPath, type Patch, type Sum } from '@flotilla/txn-format/internal';
+import { isPlainObject } from '@flotilla/runtime';
+import { isPatchPath, type Patch, type Sum } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown, shownKind } from '../call-options.ts';
 import { checkPathLength } from '../path-length.ts';
 

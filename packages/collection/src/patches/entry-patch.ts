@@ -1,7 +1,6 @@
-import { isPlainObject } from '@flotilla/runtime/internal';
-import type { TransactionError } from '@flotilla/txn-client';
-import type { KeyPatch } from '@flotilla/txn-client/internal';
-import { applyPatch, type Patch, type PatchRefusal, patchStored, type SentPatch } from '@flotilla/txn-format/internal';
+import { isPlainObject } from '@flotilla/runtime';
+import type { KeyPatch, TransactionError } from '@flotilla/txn-client';
+import { applyPatch, type Patch, type PatchRefusal, patchStored, type SentPatch } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { rethrowFor } from '../entries/entry-change.ts';

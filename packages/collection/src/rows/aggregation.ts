@@ -1,15 +1,15 @@
 // From the options of `aggregate` to totals, and from those to its result.
-import { isPlainObject } from '@flotilla/runtime/internal';
-import { withinRowLimits } from '@flotilla/txn-client/internal';
-import type { StoredPair } from '@flotilla/txn-format';
+import { isPlainObject } from '@flotilla/runtime';
+import { withinRowLimits } from '@flotilla/txn-client';
 import {
   type Grouping,
   type GroupTotals,
   isFieldPath,
   maxTimeZoneLength,
   rowWorkLimits,
+  type StoredPair,
   Totals,
-} from '@flotilla/txn-format/internal';
+} from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { checkPathLength } from '../path-length.ts';

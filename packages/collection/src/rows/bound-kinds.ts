@@ -1,11 +1,18 @@
 // Parts of different kinds have an order, so `gt: '5'` selects every number, and `equals: '5'` none. Only the stored data tell that a bound
 // has the wrong kind. A client looks at them until a form of call has proved right or wrong, and then never again.
-import { withinCall } from '@flotilla/client/internal';
+import { withinCall } from '@flotilla/client';
 import { compareKeys, prefixEnd } from '@flotilla/region';
 import type { PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
-import { decodedContent, type IndexRows, isIndexPart, type RowField, valueAt } from '@flotilla/txn-format';
-import { type Condition, contentStartOf } from '@flotilla/txn-format/internal';
+import {
+  type Condition,
+  contentStartOf,
+  decodedContent,
+  type IndexRows,
+  isIndexPart,
+  type RowField,
+  valueAt,
+} from '@flotilla/txn-format';
 import { invalid, type ReadOptions, shown } from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';

@@ -1,18 +1,20 @@
 // From the option `where` to a condition as data.
 
 import { types } from 'node:util';
-import { isPlainObject } from '@flotilla/runtime/internal';
-import { withinRowLimits } from '@flotilla/txn-client/internal';
-import { isIndexPart, type RowField, type StoredPair } from '@flotilla/txn-format';
+import { isPlainObject } from '@flotilla/runtime';
+import { withinRowLimits } from '@flotilla/txn-client';
 import {
   type Condition,
   ConditionBudget,
   decodeCondition,
   encodeCondition,
   isFieldPath,
+  isIndexPart,
   matcherOf,
+  type RowField,
+  type StoredPair,
   valueMatcherOf,
-} from '@flotilla/txn-format/internal';
+} from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { kindOf } from '../entries/part-bounds.ts';

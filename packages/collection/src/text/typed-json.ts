@@ -6,7 +6,7 @@
 // An object of the user's that looks like one of these stands inside {"$object": …}.
 
 import { types } from 'node:util';
-import { isPlainObject } from '@flotilla/runtime/internal';
+import { isPlainObject } from '@flotilla/runtime';
 import { invalid, shown } from '../call-options.ts';
 import { dateOfIso } from './time-text.ts';
 import { typedArrayOf, typedArrays } from './value-text.ts';

@@ -1,7 +1,7 @@
 // Elements have no names. This finds them again in a schema's output, which may be sorted or filtered, and finds the stored text of their numbers.
 
 import { inspect } from 'node:util';
-import { isPlainObject } from '@flotilla/runtime/internal';
+import { isPlainObject } from '@flotilla/runtime';
 
 /**
  * For each element of `after`, the position of its origin in `before`; `undefined` for a new element, and for one that is in doubt.

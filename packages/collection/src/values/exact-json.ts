@@ -1,5 +1,5 @@
-import { isPlainObject } from '@flotilla/runtime/internal';
-import { isGivenRawJson } from '@flotilla/txn-format/internal';
+import { isPlainObject } from '@flotilla/runtime';
+import { isGivenRawJson } from '@flotilla/txn-format';
 import { encodeExactly, instanceText, isPlainArray, type ValueFormat } from './value-flaw.ts';
 
 const json: ValueFormat = {

@@ -1,6 +1,6 @@
 // A program reads a stored number as the nearest JavaScript number. Where a change has left that number alone, its stored digits stay.
-import { isPlainObject } from '@flotilla/runtime/internal';
-import { isNumberText, isRounded, type NumberText, numberTextOf, roundingReason } from '@flotilla/txn-format/internal';
+import { isPlainObject } from '@flotilla/runtime';
+import { isNumberText, isRounded, type NumberText, numberTextOf, roundingReason } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
 import { originsOf } from './element-origins.ts';
 import { isPlainArray, pathOf, strayKeyOf } from './value-flaw.ts';

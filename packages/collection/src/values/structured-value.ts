@@ -2,9 +2,8 @@
 
 import buffer from 'node:buffer';
 import { inspect, types } from 'node:util';
-import { isPlainObject } from '@flotilla/runtime/internal';
-import { dateOfSeconds, decodeStructured, isStructured } from '@flotilla/txn-format';
-import { isGivenRawJson, structuredContent } from '@flotilla/txn-format/internal';
+import { isPlainObject } from '@flotilla/runtime';
+import { dateOfSeconds, decodeStructured, isGivenRawJson, isStructured, structuredContent } from '@flotilla/txn-format';
 import { encodeExactly, instanceText, isOfBuiltIn, isPlainArray, type ValueFormat } from './value-flaw.ts';
 
 const typedArrays = /^((Big)?(Int|Uint)(8|16|32|64)|Uint8Clamped|Float(32|64))Array$/;

@@ -1,7 +1,6 @@
 import { types } from 'node:util';
 import { toBytes } from '@flotilla/txn-client';
-import { fitsTuple } from '@flotilla/txn-format';
-import { tupleBehind, tuplePartsFrom } from '@flotilla/txn-format/internal';
+import { fitsTuple, tupleBehind, tuplePartsFrom } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 
 /** A key of several parts. */

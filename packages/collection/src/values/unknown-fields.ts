@@ -5,7 +5,7 @@
 // object that lacks it, except to the whole value, whose identity is the key.
 
 import { isDeepStrictEqual, types } from 'node:util';
-import { isPlainObject } from '@flotilla/runtime/internal';
+import { isPlainObject } from '@flotilla/runtime';
 import { invalid } from '../call-options.ts';
 import { originsOf } from './element-origins.ts';
 import { pathOf } from './value-flaw.ts';

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { copyToOwnBuffer, utf8TextFrom } from '@flotilla/runtime/internal';
+import { copyToOwnBuffer, utf8TextFrom } from '@flotilla/runtime';
 import { TransactionError, toBytes } from '@flotilla/txn-client';
 import { decodeStructured, isStructured } from '@flotilla/txn-format';
 import { invalid, shown, shownKind } from '../call-options.ts';

@@ -1,7 +1,7 @@
 // Finds the part of a value that a format would change or drop, so that a write can be refused with that part's path.
 
 import { isDeepStrictEqual, types } from 'node:util';
-import { isBuiltInError, isPlainObject } from '@flotilla/runtime/internal';
+import { isBuiltInError, isPlainObject } from '@flotilla/runtime';
 import { invalid } from '../call-options.ts';
 
 /** What a format keeps beside plain objects and arrays. */

@@ -1,7 +1,7 @@
 // Compares a value with a schema's output for it, part by part.
 
 import { isDeepStrictEqual, types } from 'node:util';
-import { isPlainObject } from '@flotilla/runtime/internal';
+import { isPlainObject } from '@flotilla/runtime';
 import { isOfBuiltIn, isPlainArray, pathOf, strayKeyOf } from './value-flaw.ts';
 
 /** The way to a part of a value. */

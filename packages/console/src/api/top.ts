@@ -1,2 +1,2 @@
 // The answer of `/api/top` is what `flotilla top --json` prints.
-export type { LoadFigures, LoadOrder, LoadView } from '@flotilla/transaction/internal';
+export type { LoadFigures, LoadOrder, LoadView } from '@flotilla/transaction';

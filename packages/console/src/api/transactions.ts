@@ -1,4 +1,4 @@
-import type { AbortResult, HolderList, HoldingTransaction } from '@flotilla/transaction/internal';
+import type { AbortResult, HolderList, HoldingTransaction } from '@flotilla/transaction';
 
 export type { AbortResult, HoldingTransaction };
 

@@ -1,5 +1,10 @@
-import { createRawClient, FramedStoreChannels, type LocalStore, type StoreChannels } from '@flotilla/client';
-import type { RawClient } from '@flotilla/client/internal';
+import {
+  createRawClient,
+  FramedStoreChannels,
+  type LocalStore,
+  type RawClient,
+  type StoreChannels,
+} from '@flotilla/client';
 import { type Coordinator, coordinatorOver } from '@flotilla/coordination';
 import type { flotillapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
@@ -11,14 +16,15 @@ import type {
   SchedulerClient,
   Tolerance,
 } from '@flotilla/scheduler-client';
-import { createTransactionClient, type QueryableCollection } from '@flotilla/transaction';
 import {
+  createTransactionClient,
   HolderClient,
   LoadReader,
+  type QueryableCollection,
   type Queue,
   type QueueCalls,
   type TransactionClient,
-} from '@flotilla/transaction/internal';
+} from '@flotilla/transaction';
 import type { StoreHistory } from '../history/store-history.ts';
 
 /** The cluster as the node that serves the console reaches it. */

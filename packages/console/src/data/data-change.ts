@@ -1,6 +1,5 @@
-import type { RawClient } from '@flotilla/client/internal';
-import { ConditionError } from '@flotilla/transaction';
-import { contentOfText, kindsOf, misfitOf, sampleOf, valueOfText } from '@flotilla/transaction/internal/text';
+import type { RawClient } from '@flotilla/client';
+import { ConditionError, contentOfText, kindsOf, misfitOf, sampleOf, valueOfText } from '@flotilla/transaction';
 import * as z from 'zod';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { fieldsOf, withField } from './document-fields.ts';

@@ -1,5 +1,4 @@
-import { KeySpace, type Pair, rawKeyPrefix } from '@flotilla/client';
-import type { RawClient } from '@flotilla/client/internal';
+import { KeySpace, type Pair, type RawClient, rawKeyPrefix } from '@flotilla/client';
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import {

@@ -3,9 +3,17 @@
 
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
-import { isPlainObject } from '@flotilla/runtime/internal';
-import { decodedContent, encodeStructured, isStructured, textOfValue } from '@flotilla/transaction/internal';
-import { contentOfText, dateOfIso, needsQuotes, valueOfText } from '@flotilla/transaction/internal/text';
+import { isPlainObject } from '@flotilla/runtime';
+import {
+  contentOfText,
+  dateOfIso,
+  decodedContent,
+  encodeStructured,
+  isStructured,
+  needsQuotes,
+  textOfValue,
+  valueOfText,
+} from '@flotilla/transaction';
 import type { FieldText, FieldView } from '../api/data.ts';
 import { visibleText } from '../visible-text.ts';
 import { jsonOfMembers, membersOf } from './json-members.ts';

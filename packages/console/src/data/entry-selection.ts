@@ -1,6 +1,5 @@
 // Which entries of a collection the Data page lists and counts.
-import { fieldsOfTexts } from '@flotilla/transaction';
-import { misfitOfWhere, sampleOf, whereOfTexts } from '@flotilla/transaction/internal/text';
+import { fieldsOfTexts, misfitOfWhere, sampleOf, whereOfTexts } from '@flotilla/transaction';
 import * as z from 'zod';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { bytes } from './data-change.ts';

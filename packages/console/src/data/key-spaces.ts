@@ -1,7 +1,6 @@
 // What there is beside the raw keys. The node reads with its own rights, so each answer is narrowed to those of the sender.
 import { spanOfKey } from '@flotilla/security';
-import { searchKey } from '@flotilla/transaction';
-import { collectionSizes } from '@flotilla/transaction/internal';
+import { collectionSizes, searchKey } from '@flotilla/transaction';
 import type { DataElsewhere, DataSizes, DataSpaces } from '../api/data.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import { type Allows, readsPrefix, usesKey } from './key-permission.ts';

@@ -1,5 +1,4 @@
-import { encodeTuple, fieldOfText } from '@flotilla/transaction';
-import { tupleOfText } from '@flotilla/transaction/internal/text';
+import { encodeTuple, fieldOfText, tupleOfText } from '@flotilla/transaction';
 
 /**
  * The bytes of a tuple as the console shows it. The brackets may be left out, and so may the quotes of a single part.

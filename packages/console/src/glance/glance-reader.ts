@@ -7,8 +7,9 @@ import {
   releaseOf,
   type StoreCondition,
   type Tolerance,
+  versionHoldersText,
+  versionStatusOf,
 } from '@flotilla/scheduler-client';
-import { versionHoldersText, versionStatusOf } from '@flotilla/scheduler-client/internal';
 import type { ArchiveGlance, Glance, StoreGlance, ToleranceGlance, Traffic, VersionGlance } from '../api/glance.ts';
 import type { ClusterAccess, ConsoleCluster } from '../cluster/cluster-access.ts';
 import type { RegionSnapshot, RegionWatch } from '../cluster/region-watch.ts';

@@ -1,7 +1,6 @@
 // The routes of the Data page.
 import { Deadline, type Runtime } from '@flotilla/runtime';
-import { indexAsJson, indexText } from '@flotilla/transaction';
-import { kindsOf, sampleOf } from '@flotilla/transaction/internal/text';
+import { indexAsJson, indexText, kindsOf, sampleOf } from '@flotilla/transaction';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import type {

@@ -1,4 +1,4 @@
-import { usualLoadSeconds } from '@flotilla/transaction/internal';
+import { usualLoadSeconds } from '@flotilla/transaction';
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
 import type { LoadView } from '../api/top.ts';

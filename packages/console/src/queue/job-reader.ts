@@ -1,5 +1,4 @@
-import { type JobError, type JobInfo, structuredText } from '@flotilla/transaction';
-import type { Queue } from '@flotilla/transaction/internal';
+import { type JobError, type JobInfo, type Queue, structuredText } from '@flotilla/transaction';
 import type { JobErrorView, JobPage, JobState, JobValueView, JobView, Schedules } from '../api/queues.ts';
 
 const jobsPerPage = 50;

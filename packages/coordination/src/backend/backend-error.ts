@@ -1,5 +1,4 @@
-import { FlotillaError } from '@flotilla/runtime';
-import { inheritOverload } from '@flotilla/runtime/internal';
+import { FlotillaError, inheritOverload } from '@flotilla/runtime';
 
 /**
  * The reason why a call of a backend failed. All but `outcomeUnknown` promise that nothing was changed.

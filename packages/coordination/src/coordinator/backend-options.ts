@@ -1,4 +1,4 @@
-import { optionChecksWith } from '@flotilla/runtime/internal';
+import { optionChecksWith } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions, CoordinationBackend, LeaseRequest } from '../backend/coordination-backend.ts';
 import type { DeleteRequest, PutRequest, RangeRequest, TransactionRequest } from '../backend/transaction.ts';

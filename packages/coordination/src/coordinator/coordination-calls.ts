@@ -1,4 +1,4 @@
-import { CallObserver, errorTypeOf, type Operation, spanKindOf } from '@flotilla/client/internal';
+import { CallObserver, errorTypeOf, type Operation, spanKindOf } from '@flotilla/client';
 import type { Clock, Logger } from '@flotilla/runtime';
 import type { CoordinationMetrics } from './coordination-metrics.ts';
 

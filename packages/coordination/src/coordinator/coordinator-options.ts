@@ -1,5 +1,4 @@
-import type { KnownOptions, Runtime } from '@flotilla/runtime';
-import { optionsFlawOf } from '@flotilla/runtime/internal';
+import { type KnownOptions, optionsFlawOf, type Runtime } from '@flotilla/runtime';
 import type { Registry } from 'prom-client';
 import type { ConfigCenterOptions } from '../config-center/config-center.ts';
 import {

@@ -1,7 +1,6 @@
 import type { LocalStore } from '@flotilla/client';
 import type { Routes } from '@flotilla/client/routing';
-import type { Runtime } from '@flotilla/runtime';
-import type { CloseWaits } from '@flotilla/runtime/internal';
+import type { CloseWaits, Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { backendOver, clusterLocation } from '../embedded/embedded-coordination.ts';
 import type { SessionList } from '../embedded/session-list.ts';

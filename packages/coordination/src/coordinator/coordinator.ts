@@ -1,5 +1,13 @@
-import { type CloseOptions, createPinoLogger, createSystemRuntime, type Runtime } from '@flotilla/runtime';
-import { type CloseWaits, type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
+import {
+  type CloseOptions,
+  type CloseWaits,
+  type Closing,
+  closeOptionCheck,
+  createPinoLogger,
+  createSystemRuntime,
+  type Runtime,
+  SingleClose,
+} from '@flotilla/runtime';
 import type { Registry } from 'prom-client';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
 import { ConfigCenter } from '../config-center/config-center.ts';

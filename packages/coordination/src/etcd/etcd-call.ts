@@ -6,7 +6,7 @@ import {
   type GrpcClient,
   type OpenStream,
   type StreamEvents,
-} from '@flotilla/rpc/internal';
+} from '@flotilla/rpc';
 import { withOwnBytes } from '@flotilla/runtime';
 import { encodeRequest } from '../backend/wire-message.ts';
 

@@ -1,4 +1,4 @@
-import type { GrpcClient } from '@flotilla/rpc/internal';
+import type { GrpcClient } from '@flotilla/rpc';
 import { Deadline, pauseAfter, type Runtime, retryPolicies, untilAborted } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';

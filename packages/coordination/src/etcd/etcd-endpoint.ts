@@ -1,5 +1,4 @@
-import { grpcStatus } from '@flotilla/rpc';
-import { type GrpcClient, Keepalive, openGrpc, Redialled } from '@flotilla/rpc/internal';
+import { type GrpcClient, grpcStatus, Keepalive, openGrpc, Redialled } from '@flotilla/rpc';
 import { createElapsedClock, Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import { dialFailureText } from './dial-failure.ts';
 import type { EtcdSettings } from './etcd-options.ts';

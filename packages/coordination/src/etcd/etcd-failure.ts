@@ -1,5 +1,4 @@
-import { grpcStatus as status } from '@flotilla/rpc';
-import type { StatusError } from '@flotilla/rpc/internal';
+import { type StatusError, grpcStatus as status } from '@flotilla/rpc';
 import { BackendError, type BackendErrorCode } from '../backend/backend-error.ts';
 
 /** The consequence of a failed call for the server. */

@@ -1,6 +1,5 @@
 import { etcdserverpb } from '@flotilla/protocol';
-import { grpcStatus } from '@flotilla/rpc';
-import { type OpenStream, statusError } from '@flotilla/rpc/internal';
+import { grpcStatus, type OpenStream, statusError } from '@flotilla/rpc';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import { revisionOf } from '../backend/wire-message.ts';
 import { callHeaders, openWatchCall } from './etcd-call.ts';

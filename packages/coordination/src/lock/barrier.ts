@@ -1,4 +1,4 @@
-import { namingCaller } from '@flotilla/client/internal';
+import { namingCaller } from '@flotilla/client';
 import { callScope, type ScopeOptions, scopeOptions } from '../call-scope.ts';
 import { ConflictError, optionCheck, withCoordinationErrors } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { namingCaller } from '@flotilla/client/internal';
+import { namingCaller } from '@flotilla/client';
 import { successorOf } from '@flotilla/region';
 import type { KeyValue } from '../backend/key-value.ts';
 import { callScope, type ScopeOptions, scopeOptions } from '../call-scope.ts';

@@ -1,6 +1,5 @@
-import { namingCaller } from '@flotilla/client/internal';
-import { type CloseOptions, type Deadline, whenAborted } from '@flotilla/runtime';
-import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
+import { namingCaller } from '@flotilla/client';
+import { type CloseOptions, Closing, closeOptionCheck, type Deadline, whenAborted } from '@flotilla/runtime';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ClosedError } from '../coordination-error.ts';
 import { sessionsOf } from '../session/backend-sessions.ts';

@@ -1,6 +1,5 @@
 import { inspect } from 'node:util';
-import { assert, type CloseOptions, type Runtime, whenAborted } from '@flotilla/runtime';
-import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
+import { assert, type CloseOptions, Closing, closeOptionCheck, type Runtime, whenAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Compare, Operation, TransactionRequest, TransactionResult } from '../backend/transaction.ts';
 import { callScope } from '../call-scope.ts';

@@ -1,5 +1,5 @@
 import { etcdserverpb, Reader, WireError } from '@flotilla/protocol';
-import { isBuiltInError } from '@flotilla/runtime/internal';
+import { isBuiltInError } from '@flotilla/runtime';
 import { isInTextRange, type KeyText, type TextRange, textOf, textRangeOf } from './key-index.ts';
 import { MachineError } from './machine-error.ts';
 

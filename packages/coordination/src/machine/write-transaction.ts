@@ -1,6 +1,6 @@
 import { mvccpb } from '@flotilla/protocol';
 import type { MachineBatch } from '@flotilla/raftstore';
-import { unpooled } from '@flotilla/runtime/internal';
+import { unpooled } from '@flotilla/runtime';
 import { type KeyHistory, keyOf, type TextRange, textOf, type Version } from './key-index.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import type { FoundKey } from './range-selection.ts';

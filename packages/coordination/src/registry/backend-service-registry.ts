@@ -1,5 +1,4 @@
-import type { CloseOptions, Runtime } from '@flotilla/runtime';
-import { type Closing, SingleClose } from '@flotilla/runtime/internal';
+import { type CloseOptions, type Closing, type Runtime, SingleClose } from '@flotilla/runtime';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { throwIfCancelled } from '../cancellation.ts';

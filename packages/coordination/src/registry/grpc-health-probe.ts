@@ -1,6 +1,5 @@
 import { healthpb, WireError } from '@flotilla/protocol';
-import { formatListenAddress } from '@flotilla/rpc';
-import { type CallOutcome, openGrpc } from '@flotilla/rpc/internal';
+import { type CallOutcome, formatListenAddress, openGrpc } from '@flotilla/rpc';
 import { createSystemTimers, systemClock } from '@flotilla/runtime';
 import type { HostPort } from './service-address.ts';
 

@@ -1,5 +1,4 @@
-import type { CloseOptions, Runtime } from '@flotilla/runtime';
-import { Closing } from '@flotilla/runtime/internal';
+import { type CloseOptions, Closing, type Runtime } from '@flotilla/runtime';
 import type { ServiceRegistryConfig } from './config.ts';
 import type { FeedLease } from './feed-pool.ts';
 import type { HealthCheck, HealthProber } from './health-check.ts';

@@ -1,5 +1,4 @@
-import { backoffMs, type CloseOptions, Deadline, type Runtime } from '@flotilla/runtime';
-import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
+import { backoffMs, type CloseOptions, Closing, closeOptionCheck, Deadline, type Runtime } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';

@@ -1,4 +1,4 @@
-import { closeOptionCheck } from '@flotilla/runtime/internal';
+import { closeOptionCheck } from '@flotilla/runtime';
 import { optionCheck } from '../coordination-error.ts';
 import type {
   ConnectionOptions,

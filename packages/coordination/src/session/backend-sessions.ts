@@ -1,5 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
-import { CloseWaits } from '@flotilla/runtime/internal';
+import { CloseWaits, type Runtime } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Session } from './session.ts';
 

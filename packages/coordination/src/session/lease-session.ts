@@ -1,5 +1,12 @@
-import { type Clock, type CloseOptions, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
-import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
+import {
+  type Clock,
+  type CloseOptions,
+  Closing,
+  closeOptionCheck,
+  type Runtime,
+  type TimerHandle,
+  untilAborted,
+} from '@flotilla/runtime';
 import type { CoordinationBackend, LeaseGrant } from '../backend/coordination-backend.ts';
 import { throwIfCancelled, unlessCancelled } from '../cancellation.ts';
 import { sessionsOf } from './backend-sessions.ts';

@@ -24,8 +24,17 @@ import {
   ValidationError,
   WeightedPicker,
 } from '@flotilla/coordination/directory';
-import { type CloseOptions, createSystemRuntime, type Random, type Runtime, silentLogger } from '@flotilla/runtime';
-import { CloseWaits, type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
+import {
+  type CloseOptions,
+  CloseWaits,
+  type Closing,
+  closeOptionCheck,
+  createSystemRuntime,
+  type Random,
+  type Runtime,
+  SingleClose,
+  silentLogger,
+} from '@flotilla/runtime';
 import { standardDurations } from '../durations.ts';
 import type { PeerNetwork } from '../peer/peer-network.ts';
 import { PeerClient } from '../server/peer-client.ts';

@@ -1,7 +1,14 @@
 import { stringify } from 'node:querystring';
 import { CancelledError, type KeptInstance } from '@flotilla/coordination/directory';
-import { type CloseOptions, type Runtime, repeat, whenAborted } from '@flotilla/runtime';
-import { type CloseWaits, Closing, closeOptionCheck } from '@flotilla/runtime/internal';
+import {
+  type CloseOptions,
+  type CloseWaits,
+  Closing,
+  closeOptionCheck,
+  type Runtime,
+  repeat,
+  whenAborted,
+} from '@flotilla/runtime';
 import { type Instance, instanceStatus } from '../instance.ts';
 import type { PeerNetwork } from '../peer/peer-network.ts';
 import { resultCode } from '../wire/result-code.ts';

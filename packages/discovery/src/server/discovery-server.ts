@@ -3,7 +3,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from 'node:net';
 import { types } from 'node:util';
 import { createHttp1Server, descriptorBudget } from '@flotilla/rpc';
-import { otherUserRefusal, screenUser } from '@flotilla/rpc/internal/server';
+import { otherUserRefusal, screenUser } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { SecureConnections } from '@flotilla/security';
 import type { DiscoveryNode } from '../node/discovery-node.ts';

@@ -1,6 +1,5 @@
 import type { Socket } from 'node:net';
-import type { LocalStream } from '@flotilla/client';
-import type { LocalSender } from '@flotilla/client/internal';
+import type { LocalSender, LocalStream } from '@flotilla/client';
 import { asBuffer } from '@flotilla/protocol';
 import { type Runtime, whenAborted } from '@flotilla/runtime';
 import { SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';

@@ -1,6 +1,6 @@
 // What the clients of a shared directory ask its holder. Processes of different versions share a directory, so fields are only ever added.
 import { flotillapb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
-import type { ClientInfo } from '@flotilla/runtime/internal';
+import type { ClientInfo } from '@flotilla/runtime';
 
 /** The calls of the scheduler that clients make, with the number of their arguments before the signal. Each may be repeated. */
 export const schedulerCalls = {

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { LocalStream } from '@flotilla/client';
 import { asBuffer } from '@flotilla/protocol';
-import { boundedClient, unknownClient } from '@flotilla/runtime/internal';
+import { boundedClient, unknownClient } from '@flotilla/runtime';
 import type { DirectoryTransport } from './directory-transport.ts';
 import { type Greeting, type Identity, methodAt, type Pulled, type Question } from './question.ts';
 import { withWait } from './waited-answer.ts';

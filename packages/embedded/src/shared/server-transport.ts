@@ -1,9 +1,7 @@
 import { createServer, type Server } from 'node:net';
-import type { LocalStream } from '@flotilla/client';
-import type { LocalSender } from '@flotilla/client/internal';
+import type { LocalSender, LocalStream } from '@flotilla/client';
 import { flotillapb } from '@flotilla/protocol';
-import { type CloseOptions, nextTurn, type Runtime } from '@flotilla/runtime';
-import { Closing } from '@flotilla/runtime/internal';
+import { type CloseOptions, Closing, nextTurn, type Runtime } from '@flotilla/runtime';
 import { type LocalDatabase, openLocalDatabase } from '../local-database.ts';
 import { serveFrames } from './framed-protocol.ts';
 import { type Greeting, type Identity, type SchedulerCall, schedulerCalls } from './question.ts';

@@ -5,10 +5,10 @@ import {
   CancelledError,
   ClosedError,
   DeadlineExceededError,
+  type LocalSender,
   type LocalStore,
   type LocalStream,
 } from '@flotilla/client';
-import type { LocalSender } from '@flotilla/client/internal';
 import { EngineError } from '@flotilla/engine';
 import {
   type CloseOptions,

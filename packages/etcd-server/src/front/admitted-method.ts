@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@flotilla/protocol';
 import type { Call, ServedMethod } from '@flotilla/rpc/server';
-import { callKinds, connectedClient, type Door, demandFor, type Rank } from '@flotilla/server/internal';
+import { callKinds, connectedClient, type Door, demandFor, type Rank } from '@flotilla/server';
 import { etcdError } from '../etcd-error.ts';
 
 const { KV, Lease } = etcdserverpb;

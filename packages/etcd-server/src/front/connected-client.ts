@@ -1,5 +1,4 @@
-import { otherUserRefusal } from '@flotilla/rpc/internal/server';
-import type { Call } from '@flotilla/rpc/server';
+import { type Call, otherUserRefusal } from '@flotilla/rpc/server';
 import type { Logger } from '@flotilla/runtime';
 import { Audit } from '@flotilla/security';
 

@@ -3,25 +3,24 @@ import { types } from 'node:util';
 import { asBuffer, decodeLimited, WireError } from '@flotilla/protocol';
 import { descriptorBudget, type SparePlace } from '@flotilla/rpc';
 import {
+  type CallStream,
   cutShort,
+  frameOf,
   type GrpcSession,
   GrpcSessions,
+  type Http2Stream,
+  http2Error,
+  type PulledResponse,
   prefixBytes,
   RequestMessages,
   refuseUnknown,
   type ServeCall,
+  type ServedMethod,
+  type StreamMethod,
+  type UnaryMethod,
   UnreadableRequest,
   unknownEncoding,
-} from '@flotilla/rpc/internal/server';
-import type {
-  CallStream,
-  Http2Stream,
-  PulledResponse,
-  ServedMethod,
-  StreamMethod,
-  UnaryMethod,
 } from '@flotilla/rpc/server';
-import { frameOf, http2Error } from '@flotilla/rpc/server';
 import { type Runtime, TransientMap } from '@flotilla/runtime';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
 import { pullPieces } from '../pulled-response.ts';

@@ -2,10 +2,15 @@ import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } 
 import type { Socket } from 'node:net';
 import { type Codec, WireError } from '@flotilla/protocol';
 import { createHttp1Server } from '@flotilla/rpc';
-import { carrierOf } from '@flotilla/rpc/internal/server';
-import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
-import { nextTurn, type Runtime } from '@flotilla/runtime';
-import { isBuiltInError } from '@flotilla/runtime/internal';
+import {
+  type Call,
+  type CallStream,
+  carrierOf,
+  type ServedMethod,
+  type StreamMethod,
+  type UnaryMethod,
+} from '@flotilla/rpc/server';
+import { isBuiltInError, nextTurn, type Runtime } from '@flotilla/runtime';
 import { type AccessList, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
 import { EtcdError, etcdError, type GrpcCode, grpcCode } from '../etcd-error.ts';
 import { allPieces } from '../pulled-response.ts';

@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
 import { formatListenAddress, parseListenAddress } from '@flotilla/rpc';
-import { refuseHttp2 } from '@flotilla/rpc/internal/server';
-import { http2Preface, openListeningPort } from '@flotilla/rpc/server';
+import { http2Preface, openListeningPort, refuseHttp2 } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { CertificateError, refuseHttp1, tlsOpening } from '@flotilla/security';
 import type { ConnectedClient } from '../front/connected-client.ts';

@@ -10,8 +10,7 @@ import {
   type TimerHandle,
   type TlsLimits,
 } from '@flotilla/runtime';
-import { Audit, checkPemFiles, commonNameOf, readPemFiles, secureContextOptions } from '@flotilla/security';
-import { TrustWatch } from '@flotilla/security/internal';
+import { Audit, checkPemFiles, commonNameOf, readPemFiles, secureContextOptions, TrustWatch } from '@flotilla/security';
 import type { ConnectedClient } from '../front/connected-client.ts';
 
 /** etcd's options for the TLS of its clients. The files are in PEM form. */

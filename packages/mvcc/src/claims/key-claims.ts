@@ -1,7 +1,6 @@
 import type { errorpb, flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { assert, type Runtime } from '@flotilla/runtime';
-import { clientOf, noteWait } from '@flotilla/runtime/internal';
+import { assert, clientOf, noteWait, type Runtime } from '@flotilla/runtime';
 import { type ClaimedKeys, ClaimLine, type ClaimPlace } from '@flotilla/txn-format';
 import type { TakenKey } from '../records/record-changes.ts';
 import { type ClaimPart, RegionClaim } from './region-claim.ts';

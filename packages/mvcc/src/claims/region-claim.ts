@@ -1,6 +1,5 @@
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { clientOf, clientText } from '@flotilla/runtime/internal';
+import { clientOf, clientText, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { ClaimedKeys, ClaimPlace } from '@flotilla/txn-format';
 import { WaitingClients } from '../holders/waiting-clients.ts';
 

@@ -1,7 +1,6 @@
 import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { assert } from '@flotilla/runtime';
-import { noteWait } from '@flotilla/runtime/internal';
+import { assert, noteWait } from '@flotilla/runtime';
 import { expiryRule, laterOf, leaderTimestamp, ruleOf } from '@flotilla/txn-format';
 import type { Writer } from '../claims/key-claims.ts';
 import { retryableError, takenError } from '../key-error.ts';

@@ -1,5 +1,5 @@
 import { keyText } from '@flotilla/region';
-import { type ClientInfo, unknownClient } from '@flotilla/runtime/internal';
+import { type ClientInfo, unknownClient } from '@flotilla/runtime';
 
 /** The clients of at least so many of the latest transactions are known, and of at most twice as many. */
 const clientsPerGeneration = 8_192;

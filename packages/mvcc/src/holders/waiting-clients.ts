@@ -1,6 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
-import type { Clock } from '@flotilla/runtime';
-import type { ClientInfo } from '@flotilla/runtime/internal';
+import type { ClientInfo, Clock } from '@flotilla/runtime';
 
 /** A client waits by one request after another, and a program tries again after a timeout. Waits with a shorter gap count as one. */
 const maxGapMs = 10_000;

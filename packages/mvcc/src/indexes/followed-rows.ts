@@ -3,8 +3,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import { targetsOfRows } from '@flotilla/txn-format';
-import { holdsKey } from '@flotilla/txn-format/internal';
+import { holdsKey, targetsOfRows } from '@flotilla/txn-format';
 import { bytesOfPair } from '../key-error.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import { readKey } from '../steps/read.ts';

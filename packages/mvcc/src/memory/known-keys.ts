@@ -1,5 +1,4 @@
-import { ByteRing, type Clock, TransientMap } from '@flotilla/runtime';
-import { unpooled } from '@flotilla/runtime/internal';
+import { ByteRing, type Clock, TransientMap, unpooled } from '@flotilla/runtime';
 import type { TransactionLimits } from '../limits.ts';
 import type { KeyState, KnownKey } from '../records/key-state.ts';
 import type { RegionView } from '../region-storage.ts';

@@ -1,6 +1,5 @@
 import { assert, firstWhere } from '@flotilla/runtime';
-import { laterOf } from '@flotilla/txn-format';
-import { physicalPartOf } from '@flotilla/txn-format/internal';
+import { laterOf, physicalPartOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
 

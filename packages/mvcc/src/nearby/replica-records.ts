@@ -5,8 +5,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import { expiryOf } from '@flotilla/txn-format';
-import { holdsKey } from '@flotilla/txn-format/internal';
+import { expiryOf, holdsKey } from '@flotilla/txn-format';
 import { savedRunsOf } from '../memory/saved-tombstone-runs.ts';
 import { TombstoneRuns } from '../memory/tombstone-runs.ts';
 import { type Histories, KeyRecords } from '../records/key-records.ts';

@@ -7,7 +7,7 @@ import {
   packPairs,
   RowWorkError,
   Totals,
-} from '@flotilla/txn-format/internal';
+} from '@flotilla/txn-format';
 import { maxKeyErrors } from '../key-error.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { resumeKeyOf, type ScanHelp, scanRegion } from '../steps/scan.ts';

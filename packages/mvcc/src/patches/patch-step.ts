@@ -3,8 +3,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import { expiryOf, laterOf, maxTimestamp, withFixedExpiry } from '@flotilla/txn-format';
-import { patchStored, unpackPatches } from '@flotilla/txn-format/internal';
+import { expiryOf, laterOf, maxTimestamp, patchStored, unpackPatches, withFixedExpiry } from '@flotilla/txn-format';
 import { commitTimestampOf } from '../commit-timestamp.ts';
 import { storedIn } from '../entries/entry-step.ts';
 import type { StepRows } from '../entries/step-rows.ts';

@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { noteWait } from '@flotilla/runtime/internal';
+import { noteWait } from '@flotilla/runtime';
 import { laterOf } from '@flotilla/txn-format';
 import type { Writer } from '../claims/key-claims.ts';
 import { StepRows } from '../entries/step-rows.ts';

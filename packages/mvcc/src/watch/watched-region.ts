@@ -1,7 +1,7 @@
 // What reads of changes and feeds both need of a region's leader.
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { holdsKey } from '@flotilla/txn-format/internal';
+import { holdsKey } from '@flotilla/txn-format';
 import type { NameRange } from '../commits/earliest-changes.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionOutcome, RegionView } from '../region-storage.ts';

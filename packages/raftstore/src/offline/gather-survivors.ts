@@ -2,8 +2,7 @@
 // is that with the highest last term, and then the longest. Where different regions cover a key, the later version wins.
 import { dataRanges, type Engine, RaftLogStore } from '@flotilla/engine';
 import { metapb } from '@flotilla/protocol';
-import { compareKeys, epochOf, type KeyRange, RegionTree } from '@flotilla/region';
-import { intersectionOf } from '@flotilla/region/internal';
+import { compareKeys, epochOf, intersectionOf, type KeyRange, RegionTree } from '@flotilla/region';
 import { initialIndex, initialTerm } from '../initial-state.ts';
 import { gapsBetween } from '../unowned-data.ts';
 import type { ReplayedRegion } from './replay-logs.ts';

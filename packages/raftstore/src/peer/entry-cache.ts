@@ -1,6 +1,5 @@
 import type { Entry } from '@flotilla/raft';
-import { assert } from '@flotilla/runtime';
-import { unpooled } from '@flotilla/runtime/internal';
+import { assert, unpooled } from '@flotilla/runtime';
 
 const dropped: Entry = { type: 'normal', index: 0, term: 0, data: new Uint8Array(0) };
 

@@ -1,7 +1,7 @@
 import { DamageError, dataKey, type Engine } from '@flotilla/engine';
 import { type metapb, raft_cmdpb } from '@flotilla/protocol';
 import type { RegionTree } from '@flotilla/region';
-import { lacksDescriptors } from '@flotilla/runtime/internal';
+import { lacksDescriptors } from '@flotilla/runtime';
 import type { CommandResult, RegionSnapshot } from '../command-result.ts';
 import { callResponse } from '../machine/call-answer.ts';
 import type { MachineLeadership } from '../machine/region-machine.ts';

@@ -1,6 +1,5 @@
 import type { ActorHandler, Mailbox } from '@flotilla/actor';
-import { type Clock, unreachable } from '@flotilla/runtime';
-import { LateTicks } from '@flotilla/runtime/internal';
+import { type Clock, LateTicks, unreachable } from '@flotilla/runtime';
 import type { RaftStoreConfig } from '../config.ts';
 import { AwakePeers } from '../hibernation/awake-peers.ts';
 import { hasLaggardOn } from '../hibernation/hibernation.ts';

@@ -1,5 +1,4 @@
-import type { KeyRange } from '@flotilla/region';
-import { intersectionOf } from '@flotilla/region/internal';
+import { intersectionOf, type KeyRange } from '@flotilla/region';
 import { assert, type Logger } from '@flotilla/runtime';
 import { gapsBetween } from '../unowned-data.ts';
 import type { RegionTask } from './message.ts';

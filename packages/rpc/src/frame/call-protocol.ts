@@ -1,8 +1,7 @@
 import type { Socket } from 'node:net';
 import { asBuffer, callOpening, encodeFrame, flotillapb } from '@flotilla/protocol';
 import { type Runtime, realNextTick } from '@flotilla/runtime';
-import type { Identity } from '@flotilla/security';
-import { onRetired } from '@flotilla/security/internal';
+import { type Identity, onRetired } from '@flotilla/security';
 import { PacedCalls } from '../answer-budget.ts';
 import { decodeRequest } from '../grpc/grpc-service.ts';
 import { grpcStatus } from '../grpc/grpc-status.ts';

@@ -1,5 +1,5 @@
 import { gunzipSync, inflateSync } from 'node:zlib';
-import { isBuiltInError } from '@flotilla/runtime/internal';
+import { isBuiltInError } from '@flotilla/runtime';
 import type { Http2Stream } from '../http2/http2-stream.ts';
 import { FrameError, FrameReader, isCompressed } from './grpc-message.ts';
 import { grpcStatus } from './grpc-status.ts';

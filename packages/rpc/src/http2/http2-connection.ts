@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { onRetired } from '@flotilla/security/internal';
+import { onRetired } from '@flotilla/security';
 import { ProtocolError } from './frame-rules.ts';
 import { literals } from './hpack-writer.ts';
 import { type EndpointOptions, Http2Endpoint } from './http2-endpoint.ts';

@@ -1,4 +1,5 @@
 import {
+  type AskConnection,
   createElapsedClock,
   createSystemRuntime,
   type DownLink,
@@ -12,7 +13,6 @@ import {
   type Timers,
   type Way,
 } from '@flotilla/runtime';
-import type { AskConnection } from '@flotilla/runtime/internal';
 import { linkTiming } from './link-timing.ts';
 import { type OpenProbe, SocketProbe } from './probe.ts';
 import { WatchedLink } from './watched-link.ts';

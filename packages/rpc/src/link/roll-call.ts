@@ -1,5 +1,4 @@
-import type { LinkSocket } from '@flotilla/runtime';
-import type { AskConnection } from '@flotilla/runtime/internal';
+import type { AskConnection, LinkSocket } from '@flotilla/runtime';
 import { linkTiming } from './link-timing.ts';
 import { cutSockets } from './link-traffic.ts';
 import type { Probe } from './probe.ts';

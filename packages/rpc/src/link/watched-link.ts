@@ -1,5 +1,4 @@
-import { backoffMs, directWay, type LinkSocket, type Way } from '@flotilla/runtime';
-import type { AskConnection } from '@flotilla/runtime/internal';
+import { type AskConnection, backoffMs, directWay, type LinkSocket, type Way } from '@flotilla/runtime';
 import { LingeringWay } from './lingering-way.ts';
 import { linkTiming } from './link-timing.ts';
 import { LinkTraffic } from './link-traffic.ts';

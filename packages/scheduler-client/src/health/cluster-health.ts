@@ -1,7 +1,7 @@
 // The one judgement of a cluster's health. `flotilla status`, the console and the metric behind the alerts only gather a
 // `ClusterCondition`, each as cheaply as it can, and show the findings. No threshold and no severity belongs anywhere else.
 import { type flotillapb, metapb } from '@flotilla/protocol';
-import { boundedClient, clientText } from '@flotilla/runtime/internal';
+import { boundedClient, clientText } from '@flotilla/runtime';
 import { describeDiskTrouble } from '../disk-trouble.ts';
 import { describeDownLinks } from '../down-links.ts';
 import { describeHotSpot } from '../hot-spot.ts';

@@ -1,5 +1,5 @@
 import { schedulerpb } from '@flotilla/protocol';
-import type { OpenStream } from '@flotilla/rpc/internal';
+import type { OpenStream } from '@flotilla/rpc';
 import type { Runtime } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime';
 import { memberRefusal } from '../leader-hint.ts';

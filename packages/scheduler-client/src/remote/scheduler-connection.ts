@@ -1,6 +1,6 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
+import { Connection, type OpenStream, type StreamEvents } from '@flotilla/rpc';
 import { LinkWatcher } from '@flotilla/rpc/client';
-import { Connection, type OpenStream, type StreamEvents } from '@flotilla/rpc/internal';
 import { Deadline, type Links, pauseAfter, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { memberRefusal } from '../leader-hint.ts';
 import { memberAddress } from '../member-address.ts';

@@ -1,6 +1,5 @@
 import { schedulerpb } from '@flotilla/protocol';
-import { grpcStatus } from '@flotilla/rpc';
-import { type CallLimits, type CallOutcome, type Connection, firstAnswer } from '@flotilla/rpc/internal';
+import { type CallLimits, type CallOutcome, type Connection, firstAnswer, grpcStatus } from '@flotilla/rpc';
 import { refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import type { GrpcSchedulerClientConfig } from './grpc-client-config.ts';
 import type { SchedulerConnection } from './scheduler-connection.ts';

@@ -1,6 +1,5 @@
 import { schedulerpb } from '@flotilla/protocol';
-import { grpcStatus as status } from '@flotilla/rpc';
-import type { CallFailure, StatusError } from '@flotilla/rpc/internal';
+import { type CallFailure, type StatusError, grpcStatus as status } from '@flotilla/rpc';
 import { SchedulerError, type SchedulerErrorCode } from '../scheduler-error.ts';
 
 /**

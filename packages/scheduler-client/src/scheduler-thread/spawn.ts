@@ -1,4 +1,4 @@
-import { startThread } from '@flotilla/actor/internal';
+import { startThread } from '@flotilla/actor';
 import type { FromSchedulerThread, SchedulerThreadData, ToSchedulerThread } from './message.ts';
 
 /** One life of the scheduler thread. */

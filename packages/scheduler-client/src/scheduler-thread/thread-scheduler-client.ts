@@ -1,4 +1,4 @@
-import { Supervisor } from '@flotilla/actor/internal';
+import { Supervisor } from '@flotilla/actor';
 import type { LeadHistory, metapb, schedulerpb } from '@flotilla/protocol';
 import { assert, type Runtime, unreachable, untilAborted } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';

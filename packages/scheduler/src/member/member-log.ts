@@ -13,8 +13,7 @@ import {
   type SnapshotMetadata,
   toWireEntry,
 } from '@flotilla/raft';
-import { assert } from '@flotilla/runtime';
-import { unpooled } from '@flotilla/runtime/internal';
+import { assert, unpooled } from '@flotilla/runtime';
 import { decodeJson, encodeJson, encodeNumber, layoutKeys, replicatedLayoutVersion } from '../data-layout.ts';
 import { encodeMember } from './member-record.ts';
 import { replayChanges, stateRange } from './state-changes.ts';

@@ -14,8 +14,7 @@ import {
   type Snapshot,
   type Status,
 } from '@flotilla/raft';
-import { poll, type Runtime, retryPolicies, type TimerHandle } from '@flotilla/runtime';
-import { LateTicks } from '@flotilla/runtime/internal';
+import { LateTicks, poll, type Runtime, retryPolicies, type TimerHandle } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { MemberLags } from './member-lags.ts';
 import type { MemberLog } from './member-log.ts';

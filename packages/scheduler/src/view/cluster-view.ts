@@ -1,7 +1,6 @@
 import type { metapb } from '@flotilla/protocol';
 import type { Random } from '@flotilla/runtime';
-import type { OperatorStep } from '@flotilla/scheduler-client';
-import type { WantedSize } from '@flotilla/scheduler-client/internal';
+import type { OperatorStep, WantedSize } from '@flotilla/scheduler-client';
 import type { PlacementSettings } from '../settings/placement-settings.ts';
 import type { LoadCut } from './load-cut.ts';
 import type { RegionTable } from './region-table.ts';

@@ -1,8 +1,7 @@
 import { types } from 'node:util';
 import type { MethodDefinition } from '@flotilla/protocol';
 import { RequestError, type SparePlace, statusOf } from '@flotilla/rpc';
-import { headersOf } from '@flotilla/rpc/internal/server';
-import { type BoundMethod, decodeRequest, type UnaryAnswer } from '@flotilla/rpc/server';
+import { type BoundMethod, decodeRequest, headersOf, type UnaryAnswer } from '@flotilla/rpc/server';
 import type { Logger } from '@flotilla/runtime';
 import { type AccessList, Audit, describeIdentity, hashOfKey, type Identity, tokenHeader } from '@flotilla/security';
 import type { ServerDuplexStream, ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';

@@ -1,4 +1,4 @@
-import { boundedClient, type ClientInfo } from '@flotilla/runtime/internal';
+import { boundedClient, type ClientInfo } from '@flotilla/runtime';
 
 /** What a store knows of a connection without being told. */
 export interface KnownPeer {

@@ -1,7 +1,6 @@
 // The fields of the calls by which a leader writes a page of entries or rows.
 import type { kvrpcpb } from '@flotilla/protocol';
-import { collectionPrefix, compareKeys, indexCatalogKey, prefixEnd, splitEntryKey } from '@flotilla/region';
-import { indexOfRow } from '@flotilla/region/internal';
+import { collectionPrefix, compareKeys, indexCatalogKey, indexOfRow, prefixEnd, splitEntryKey } from '@flotilla/region';
 import { also, bound, flag, list, message, type Rule, upTo, valid } from './field-rules.ts';
 import { readsKeys, writesKeys, writesRange } from './key-demand.ts';
 import { context, key, value } from './store-fields.ts';

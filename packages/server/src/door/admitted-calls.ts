@@ -1,8 +1,7 @@
 // A store's calls and commands behind its door.
 import { flotillapb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import type { CommandResult } from '@flotilla/raftstore';
-import { assert } from '@flotilla/runtime';
-import { followWaits, noteClient } from '@flotilla/runtime/internal';
+import { assert, followWaits, noteClient } from '@flotilla/runtime';
 import { callKinds, kindOfCommand } from '../load/call-kinds.ts';
 import { demandOf, demandOfCommand, type Placed, patienceOf, regionErrorOf } from './demands.ts';
 import type { SenderAtDoor, Visitor } from './door.ts';

@@ -4,8 +4,7 @@
 // What keeps the cluster alive does not pass here at all: raft, timestamps, health checks, and the renewal of leases and locks. Requests that
 // finish begun work count, and never wait. New reads and writes wait when their gate is full. Passes over many rows have a gate of their own,
 // which lets only one through while reads or writes wait.
-import type { Runtime } from '@flotilla/runtime';
-import { type ClientInfo, unknownClient } from '@flotilla/runtime/internal';
+import { type ClientInfo, type Runtime, unknownClient } from '@flotilla/runtime';
 import type { CallKind } from '../load/call-kinds.ts';
 import { Ledger, refusal as refusedCall } from '../load/ledger.ts';
 import { Gate, type GateFigures, type GateRule } from './gate.ts';

@@ -1,4 +1,4 @@
-import { Line, type Link } from '@flotilla/runtime/internal';
+import { Line, type Link } from '@flotilla/runtime';
 import type { Lane, Share, Ticket } from './ticket.ts';
 
 /**

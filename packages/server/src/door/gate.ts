@@ -1,5 +1,13 @@
-import { assert, DeadlineQueue, type Runtime, type TimerHandle } from '@flotilla/runtime';
-import { DelayLimit, type LimitBounds, Line, type Link } from '@flotilla/runtime/internal';
+import {
+  assert,
+  DeadlineQueue,
+  DelayLimit,
+  type LimitBounds,
+  Line,
+  type Link,
+  type Runtime,
+  type TimerHandle,
+} from '@flotilla/runtime';
 import { FairQueue } from './fair-queue.ts';
 import { Round } from './round.ts';
 import { type Demand, type RefusalCause, type Share, Ticket, type TicketIssuer, type Waiter } from './ticket.ts';

@@ -1,5 +1,4 @@
-import type { QueuedDeadline } from '@flotilla/runtime';
-import { Line, type Link } from '@flotilla/runtime/internal';
+import { Line, type Link, type QueuedDeadline } from '@flotilla/runtime';
 
 /**
  * The kinds of work that the door counts, in their order. `finishing` ends what was begun, and never waits. A `pass` reads or changes many

@@ -1,7 +1,6 @@
 // To which collection, index or other space of keys a call's key belongs.
 import type { flotillapb } from '@flotilla/protocol';
-import { collectionNameIn, snapshotHoldPrefix } from '@flotilla/region';
-import { indexOfRow, ownerPrefixLength } from '@flotilla/region/internal';
+import { collectionNameIn, indexOfRow, ownerPrefixLength, snapshotHoldPrefix } from '@flotilla/region';
 import { Tally } from './tally.ts';
 
 /** What the kind of a call tells of its keys. Transactional keys are told apart further, by collection and index. */

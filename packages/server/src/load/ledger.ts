@@ -1,9 +1,8 @@
 // A store's account of who causes its load. A call is booked once, when it ends, into the accounts of that second: those of its client, and
 // of each collection that it has touched. The ledger has no timer and bounded memory, and booking a call makes no object.
 import type { flotillapb } from '@flotilla/protocol';
-import type { Clock } from '@flotilla/runtime';
-import type { ClientInfo } from '@flotilla/runtime/internal';
-import { mostLoadSeconds, slowCallMs } from '@flotilla/transaction/internal';
+import type { ClientInfo, Clock } from '@flotilla/runtime';
+import { mostLoadSeconds, slowCallMs } from '@flotilla/transaction';
 import { Booking } from './booking.ts';
 import type { CallKind } from './call-kinds.ts';
 import { Gaps } from './gaps.ts';

@@ -1,5 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
-import { readableLoad } from '@flotilla/transaction/internal';
+import { readableLoad } from '@flotilla/transaction';
 import { senderOf } from '../access/sender.ts';
 import type { Ledger } from './ledger.ts';
 

@@ -1,7 +1,7 @@
 // Adds seconds up to the answer of `Admin.StoreLoad`, whose size is bounded.
 import type { flotillapb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import type { ClientInfo } from '@flotilla/runtime/internal';
+import type { ClientInfo } from '@flotilla/runtime';
 import { plainSpace } from './key-space.ts';
 import type { Second } from './second.ts';
 import { Tally } from './tally.ts';

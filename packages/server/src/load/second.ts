@@ -1,5 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
-import type { ClientInfo } from '@flotilla/runtime/internal';
+import type { ClientInfo } from '@flotilla/runtime';
 import { type SpaceAccount, SpaceAccounts } from './key-space.ts';
 import { Tally } from './tally.ts';
 

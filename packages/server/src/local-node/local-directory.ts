@@ -31,8 +31,7 @@ import {
   writeDirectoryMarker,
 } from '@flotilla/engine';
 import type { DirectoryFormat } from '@flotilla/raftstore';
-import { CodedError, makeDirectoryDurably, type Runtime } from '@flotilla/runtime';
-import { removeDrafts } from '@flotilla/runtime/internal';
+import { CodedError, makeDirectoryDurably, type Runtime, removeDrafts } from '@flotilla/runtime';
 import { SchedulerMember, schedulerMarkKey } from '@flotilla/scheduler';
 import { checkNodeMarker, partOfCluster } from './node-refusals.ts';
 

@@ -1,5 +1,5 @@
 import { type Damage, describeDamage, type Engine, type Integrity, MemoryEngine } from '@flotilla/engine';
-import { physicalPartOf } from '@flotilla/protocol/internal';
+import { physicalPartOf } from '@flotilla/protocol';
 import {
   MemorySnapshotDirectory,
   openRaftStore,
@@ -10,8 +10,7 @@ import {
 } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import { LocalSchedulerClient } from '@flotilla/scheduler';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { defaultGrownRegionBytes } from '@flotilla/scheduler-client/internal';
+import { defaultGrownRegionBytes, type SchedulerClient } from '@flotilla/scheduler-client';
 import { createLocalStore, type LocalStoreCalls } from '../store/local-store.ts';
 import { damageAdvice, nameDamage } from './damaged-directory.ts';
 import { openLocalDirectory } from './local-directory.ts';

@@ -2,13 +2,13 @@
 // run catches up before it closes. Where runs end without that, as by a kill, the following ones catch up after they open.
 import {
   type CloseOptions,
+  Closing,
   Deadline,
   keepProcessAlive,
   type Runtime,
   type TimerHandle,
   untilAborted,
 } from '@flotilla/runtime';
-import { Closing } from '@flotilla/runtime/internal';
 import type { UpkeepFile } from './upkeep-file.ts';
 
 /** Does what is due, which mostly is nothing. Nobody waits for it once the signal has aborted, and a later run goes on with the work. */

@@ -1,6 +1,5 @@
 // Stores and the scheduler tell most failures inside an answer, which gRPC takes for a success.
-import type { errorpb, kvrpcpb, schedulerpb } from '@flotilla/protocol';
-import { firstKeyError, type KeyErrorFields } from '@flotilla/protocol/internal';
+import { type errorpb, firstKeyError, type KeyErrorFields, type kvrpcpb, type schedulerpb } from '@flotilla/protocol';
 import { grpcStatus } from '@flotilla/rpc';
 
 interface Answer extends KeyErrorFields {

@@ -1,5 +1,10 @@
+export { registerClientMetrics } from './admission-metrics.ts';
 export { registerArchiveMetrics } from './archive-metrics.ts';
+export { Collector, joinMetrics } from './collector.ts';
 export { registerFindingMetrics } from './finding-metrics.ts';
+export { registerLogMetrics } from './log-metrics.ts';
 export { registerQueueMetrics } from './queue-metrics.ts';
+export { ScrapedMetrics } from './scraped-metrics.ts';
+export { registerSizeMetrics } from './size-metrics.ts';
 export { registerStoreMetrics } from './store-metrics.ts';
 export { registerTransactionMetrics } from './transaction-metrics.ts';

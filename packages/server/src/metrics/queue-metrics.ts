@@ -1,6 +1,5 @@
 import type { Runtime } from '@flotilla/runtime';
-import type { QueueSurvey, WholeQueueCalls } from '@flotilla/transaction';
-import { surveyEachQueue } from '@flotilla/transaction/internal';
+import { type QueueSurvey, surveyEachQueue, type WholeQueueCalls } from '@flotilla/transaction';
 import { Gauge, type Registry } from 'prom-client';
 import { Collector, type CollectorOptions } from './collector.ts';
 

@@ -1,6 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
-import { grpcStatus } from '@flotilla/rpc';
-import { Connection } from '@flotilla/rpc/internal';
+import { Connection, grpcStatus } from '@flotilla/rpc';
 import type { Runtime } from '@flotilla/runtime';
 import type { SurveyAnswer } from '@flotilla/scheduler';
 import { handshakeMs } from '@flotilla/security';

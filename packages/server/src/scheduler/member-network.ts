@@ -1,7 +1,6 @@
 import { flotillapb } from '@flotilla/protocol';
 import { type Message, toWireMessage } from '@flotilla/raft';
-import { grpcStatus } from '@flotilla/rpc';
-import { type CallFailure, Connection, type ConnectionOptions } from '@flotilla/rpc/internal';
+import { type CallFailure, Connection, type ConnectionOptions, grpcStatus } from '@flotilla/rpc';
 import { createSystemTimers, type Runtime } from '@flotilla/runtime';
 import type { MemberNetwork } from '@flotilla/scheduler';
 

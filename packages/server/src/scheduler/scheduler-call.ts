@@ -2,8 +2,7 @@ import { type Codec, type MethodDefinition, schedulerpb } from '@flotilla/protoc
 import { RequestError } from '@flotilla/rpc';
 import { type CallContext, type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
 import type { SchedulerCore } from '@flotilla/scheduler';
-import { NotLeadingError, SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
-import { leaderTrailers } from '@flotilla/scheduler-client/internal';
+import { leaderTrailers, NotLeadingError, SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
 import type { handleUnaryCall } from '@grpc/grpc-js';
 
 /** Every request to the scheduler names the cluster that it is meant for. */

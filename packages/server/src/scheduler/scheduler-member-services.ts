@@ -1,11 +1,11 @@
 import { asBuffer, flotillapb, type MethodDefinition, type raft_serverpb, schedulerpb } from '@flotilla/protocol';
 import { fromWireMessage, type Message } from '@flotilla/raft';
 import { type CallStatus, grpcStatus, RequestError } from '@flotilla/rpc';
-import { failureFor } from '@flotilla/rpc/internal/server';
 import {
   answerOf,
   type CallContext,
   decodeRequest,
+  failureFor,
   type GrpcService,
   type RequestStream,
   serveClientStream,
@@ -14,8 +14,7 @@ import {
 } from '@flotilla/rpc/server';
 import { createSystemTimers, Deadline, isDialable, systemClock, untilAborted } from '@flotilla/runtime';
 import type { Ancestry, SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
-import { memberAddress, SchedulerError } from '@flotilla/scheduler-client';
-import { leaderTrailers } from '@flotilla/scheduler-client/internal';
+import { leaderTrailers, memberAddress, SchedulerError } from '@flotilla/scheduler-client';
 import type { ServerDuplexStream, ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
 import type { Observable } from 'rxjs';
 import { createOperatorService } from './operator-service.ts';

@@ -1,5 +1,4 @@
-import { metapb, schedulerpb, timestampIn } from '@flotilla/protocol';
-import { physicalPartOf } from '@flotilla/protocol/internal';
+import { metapb, physicalPartOf, schedulerpb, timestampIn } from '@flotilla/protocol';
 import { type CallContext, type GrpcService, serveUnary } from '@flotilla/rpc/server';
 import type { RegionView, SchedulerCore } from '@flotilla/scheduler';
 import { describeOperator, SchedulerError, withConfirmedVersion } from '@flotilla/scheduler-client';

@@ -1,7 +1,6 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
 import { isInternal, statusOf } from '@flotilla/rpc';
-import { failureFor } from '@flotilla/rpc/internal/server';
-import { type CallContext, decodeRequest } from '@flotilla/rpc/server';
+import { type CallContext, decodeRequest, failureFor } from '@flotilla/rpc/server';
 import type { SchedulerCore } from '@flotilla/scheduler';
 import type { handleBidiStreamingCall, ServerDuplexStream } from '@grpc/grpc-js';
 import { callerOf } from '../access/caller.ts';

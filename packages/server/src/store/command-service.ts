@@ -1,7 +1,6 @@
 import { flotillapb } from '@flotilla/protocol';
 import { RequestError, statusOf } from '@flotilla/rpc';
-import { headersOf } from '@flotilla/rpc/internal/server';
-import { checkCluster, type GrpcService, undecoded } from '@flotilla/rpc/server';
+import { checkCluster, type GrpcService, headersOf, undecoded } from '@flotilla/rpc/server';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { callerOf } from '../access/caller.ts';
 import { ServedCommands, servedCommandsPartsOf } from './served-commands.ts';

@@ -1,8 +1,7 @@
 import type { StoredFamily } from '@flotilla/engine';
 import { flotillapb, raft_cmdpb } from '@flotilla/protocol';
 import type { LeaderView, RaftStoreHandle } from '@flotilla/raftstore';
-import { isKeyInRegion, type KeyRange, keyText, successorOf } from '@flotilla/region';
-import { intersectionOf } from '@flotilla/region/internal';
+import { intersectionOf, isKeyInRegion, type KeyRange, keyText, successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 
 type Store = Pick<RaftStoreHandle, 'execute' | 'leaderView' | 'status'>;

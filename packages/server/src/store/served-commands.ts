@@ -1,8 +1,14 @@
 import { asBuffer, commandMethods, flotillapb, type MethodDefinition } from '@flotilla/protocol';
 import { type CallStatus, isInternal, maxAnswerBytes, RequestError, statusOf } from '@flotilla/rpc';
 import { AnswerBudget, type CallObserver, decodeRequest } from '@flotilla/rpc/server';
-import { type Logger, type TimerHandle, type Timers, TransientMap } from '@flotilla/runtime';
-import { type ClientInfo, noteClient } from '@flotilla/runtime/internal';
+import {
+  type ClientInfo,
+  type Logger,
+  noteClient,
+  type TimerHandle,
+  type Timers,
+  TransientMap,
+} from '@flotilla/runtime';
 import { largeAnswers } from '../access/call-access.ts';
 import type { Caller } from '../access/caller.ts';
 import { connectedClient } from '../access/connected-client.ts';

@@ -1,7 +1,6 @@
 import { flotillapb } from '@flotilla/protocol';
 import { isInternal, RequestError, statusOf } from '@flotilla/rpc';
-import { headersOf } from '@flotilla/rpc/internal/server';
-import { type CallContext, checkCluster, decodeRequest } from '@flotilla/rpc/server';
+import { type CallContext, checkCluster, decodeRequest, headersOf } from '@flotilla/rpc/server';
 import type { Timers } from '@flotilla/runtime';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { type Caller, callerOf } from '../access/caller.ts';

@@ -1,4 +1,4 @@
-import { Connection } from '@flotilla/rpc/internal';
+import { Connection } from '@flotilla/rpc';
 import type { Runtime } from '@flotilla/runtime';
 import type { TransportConfig } from '../config.ts';
 

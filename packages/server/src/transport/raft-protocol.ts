@@ -3,7 +3,7 @@ import type { RaftStoreHandle } from '@flotilla/raftstore';
 import { emptyFrame, textFrame } from '@flotilla/rpc';
 import { createFramedProtocol, decodeRequest, type FramedProtocol } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
-import { onRetired } from '@flotilla/security/internal';
+import { onRetired } from '@flotilla/security';
 import type { ServerConfig } from '../config.ts';
 import { isForAnother } from './peer-service.ts';
 

@@ -1,5 +1,5 @@
 import { type raft_serverpb, tinykvpb } from '@flotilla/protocol';
-import type { CallFailure, Connection } from '@flotilla/rpc/internal';
+import type { CallFailure, Connection } from '@flotilla/rpc';
 import { CodedError, Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { TransportConfig } from '../config.ts';
 import { connectToPeer } from './peer-connection.ts';

@@ -1,5 +1,5 @@
 import { eraftpb, flotillapb, type raft_serverpb } from '@flotilla/protocol';
-import type { BatchStream, Connection, StreamEvents } from '@flotilla/rpc/internal';
+import type { BatchStream, Connection, StreamEvents } from '@flotilla/rpc';
 import { backoffMs, Deadline, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { TransportConfig } from '../config.ts';
 import { connectToPeer } from './peer-connection.ts';

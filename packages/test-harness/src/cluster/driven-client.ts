@@ -13,6 +13,7 @@ export function driveClient(cluster: TestCluster, client: RawClient): RawClient 
     getMany: (keys, options) => run(client.getMany(keys, options)),
     putMany: (pairs, options) => run(client.putMany(pairs, options)),
     deleteMany: (keys, options) => run(client.deleteMany(keys, options)),
+    deleteRange: (range, options) => run(client.deleteRange(range, options)),
     storeReports: (options) => run(client.storeReports(options)),
     regionHash: (storeId, request, options) => run(client.regionHash(storeId, request, options)),
     takeCut: async (options) => {

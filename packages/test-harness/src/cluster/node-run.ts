@@ -1,8 +1,7 @@
 import type { LocalStream } from '@flotilla/client';
 import type { RaftStoreError, Transport } from '@flotilla/raftstore';
-import { InvariantError } from '@flotilla/runtime';
-import { isBuiltInError } from '@flotilla/runtime/internal';
-import { demandOf } from '@flotilla/server/internal';
+import { InvariantError, isBuiltInError } from '@flotilla/runtime';
+import { demandOf } from '@flotilla/server';
 import type { LocalStoreCalls } from '@flotilla/server/local-store';
 
 /** Renewals and waits come by the clock, and not with the work. At the cost of a write they alone would fill a store that is made slow. */

@@ -21,15 +21,16 @@ import {
 } from '@flotilla/raftstore';
 import { assert, createMemoryLogger, type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
 import { MockScheduler, type SchedulerClient } from '@flotilla/scheduler-client';
-import { type DoorRules, openDoor } from '@flotilla/server/internal';
+import { type DoorRules, openDoor } from '@flotilla/server';
 import { createLocalStore } from '@flotilla/server/local-store';
 import {
+  type ChangeCalls,
   createTransactionClient,
   type IndexingClient,
+  type QueueCalls,
   type TransactionClientOptions,
   type TransactionConfig,
 } from '@flotilla/transaction';
-import type { ChangeCalls, QueueCalls } from '@flotilla/transaction/internal';
 import { openTransactionStore, type TransactionLimits, type TransactionStore } from '@flotilla/transaction/store';
 import { CallLedger } from './call-ledger.ts';
 import { getCommand, headerOf, putCommand } from './command.ts';

@@ -1,6 +1,11 @@
 import type { DiskWork, Engine, MemoryDisk, MemoryLogDisk } from '@flotilla/engine';
-import type { MemorySnapshotDirectory, RaftStore, RaftStoreConfig, RaftStoreError } from '@flotilla/raftstore';
-import type { CpuGauge } from '@flotilla/raftstore/internal';
+import type {
+  CpuGauge,
+  MemorySnapshotDirectory,
+  RaftStore,
+  RaftStoreConfig,
+  RaftStoreError,
+} from '@flotilla/raftstore';
 import type { MemoryLogger, SimulatedRuntime } from '@flotilla/runtime';
 import type { LocalStoreCalls } from '@flotilla/server/local-store';
 import type { CallLedger } from './call-ledger.ts';

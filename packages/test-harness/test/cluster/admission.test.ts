@@ -1,6 +1,6 @@
 import type { StoreChannels } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { defaultDoorRules } from '@flotilla/server/internal';
+import { defaultDoorRules } from '@flotilla/server';
 import { expect, it } from 'vitest';
 import { TestCluster } from '../../src/index.ts';
 

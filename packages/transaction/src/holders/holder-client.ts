@@ -3,6 +3,7 @@ import { createRouting, type RoutingOptions } from '@flotilla/client/routing';
 import { flotillapb } from '@flotilla/protocol';
 import { keepProcessAlive, type Runtime } from '@flotilla/runtime';
 import {
+  byTransaction,
   CallTime,
   defaultTransactionConfig,
   LockResolver,
@@ -11,7 +12,6 @@ import {
   TimestampSource,
   TransactionError,
 } from '@flotilla/txn-client';
-import { byTransaction } from '@flotilla/txn-client/internal';
 import { maxTimestamp } from '@flotilla/txn-format';
 import { type HolderList, listOf, type MayRead } from './holder-list.ts';
 import { askEachStore, type HolderSurvey, type SurveyParts, surveyHolders } from './holder-survey.ts';

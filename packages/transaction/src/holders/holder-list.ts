@@ -1,9 +1,8 @@
 // Puts the stores' parts of each transaction together, in the form that `flotilla transaction list --json` and the console give.
 import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText, splitEntryKey } from '@flotilla/region';
-import { boundedClient, type ClientInfo, clientText } from '@flotilla/runtime/internal';
-import { msBetween, shownEntryKey, shownKey, shownTransactionalKey } from '@flotilla/txn-format';
-import { collectionOfKey } from '@flotilla/txn-format/internal';
+import { boundedClient, type ClientInfo, clientText } from '@flotilla/runtime';
+import { collectionOfKey, msBetween, shownEntryKey, shownKey, shownTransactionalKey } from '@flotilla/txn-format';
 import type { HolderSurvey } from './holder-survey.ts';
 
 /** A key for people. No text has a character that a terminal would interpret. */

@@ -1,8 +1,13 @@
 // The spaces and keys of stores' accounts as readable text. None has a character that a terminal would interpret.
 import type { flotillapb } from '@flotilla/protocol';
 import { collectionOfCatalog, splitEntryKey } from '@flotilla/region';
-import { queueCollectionPrefix, shownEntryKey, shownKey, shownTransactionalKey } from '@flotilla/txn-format';
-import { shownRowKey } from '@flotilla/txn-format/internal';
+import {
+  queueCollectionPrefix,
+  shownEntryKey,
+  shownKey,
+  shownRowKey,
+  shownTransactionalKey,
+} from '@flotilla/txn-format';
 import type { SpaceView } from './load-view.ts';
 import { rawLetter } from './readable-load.ts';
 

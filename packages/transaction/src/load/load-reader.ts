@@ -1,7 +1,6 @@
-import { resolveRawClientConfig } from '@flotilla/client';
-import { askStores } from '@flotilla/client/internal';
+import { askStores, resolveRawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createStoreChannels } from '@flotilla/client/routing';
-import { indexNamesIn } from '@flotilla/collection/internal';
+import { indexNamesIn } from '@flotilla/collection';
 import { flotillapb } from '@flotilla/protocol';
 import type { TransactionClient } from '../transaction-client.ts';
 import type { LoadOrder, LoadView, MissingStore } from './load-view.ts';

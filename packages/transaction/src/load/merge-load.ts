@@ -1,7 +1,7 @@
 // Puts the accounts of all stores together. Each store has measured a span of its own, so rates are worked out first, and then added.
 import type { flotillapb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { boundedClient, type ClientInfo, clientText } from '@flotilla/runtime/internal';
+import { boundedClient, type ClientInfo, clientText } from '@flotilla/runtime';
 import { type IndexNames, textOfKey, viewOfSpace } from './load-labels.ts';
 import type { KeyView, LoadFigures, LoadOrder, LoadView, SlowCallView } from './load-view.ts';
 

@@ -1,5 +1,4 @@
-import { ConfinedCollection, type ConfinedDependencies, SchemaChangeRunner } from '@flotilla/collection';
-import { nextStepOf } from '@flotilla/collection/internal';
+import { ConfinedCollection, type ConfinedDependencies, nextStepOf, SchemaChangeRunner } from '@flotilla/collection';
 
 /** A collection with a schema change, which this store watches or runs. */
 interface Watched {

@@ -6,7 +6,7 @@
 // then applies the patch itself.
 //
 // A mutation has all patches of its key, each behind its length in 4 bytes.
-import { utf8TextFrom } from '@flotilla/runtime/internal';
+import { utf8TextFrom } from '@flotilla/runtime';
 import { contentStartOf, maxContentBytes, withContent } from '../entry-value.ts';
 import { decodeStructured, isStructured, structuredContent } from '../structured-content.ts';
 import { isNumberText, isRounded, type NumberText, parseKeepingNumbers, roundingReason } from './number-text.ts';

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { CrashEvidence } from '@flotilla/test-harness/internal';
+import { CrashEvidence } from '@flotilla/test-harness';
 import type { WorkloadEnd, WorkloadOptions, WorkloadOrder, WorkloadProgress, WorkloadReport } from './message.ts';
 
 const program = fileURLToPath(new URL('./workload-main.js', import.meta.url));

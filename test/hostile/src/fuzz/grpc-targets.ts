@@ -1,7 +1,7 @@
 import { deepStrictEqual, equal } from 'node:assert';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { GrpcClient, Keepalive, type OpenStream } from '@flotilla/rpc/internal';
-import { GrpcSession, refuseUnknown, serveBoundMethod, serveByHandler } from '@flotilla/rpc/internal/server';
+import { GrpcClient, Keepalive, type OpenStream } from '@flotilla/rpc';
+import { GrpcSession, refuseUnknown, serveBoundMethod, serveByHandler } from '@flotilla/rpc/server';
 import { silentLogger } from '@flotilla/runtime';
 import { grpcHeaders, hpackFields, http2Frame, http2Opening } from '../http2-bytes.ts';
 import { framesOf, pick, ScriptedPeer, type Step, scriptOf, stepsOf } from './frame-script.ts';

@@ -1,4 +1,4 @@
-import type { CpuGauge } from '@flotilla/raftstore/internal';
+import type { CpuGauge } from '@flotilla/raftstore';
 import { TestCluster, type TestNode } from '@flotilla/test-harness';
 import { expect, it } from 'vitest';
 

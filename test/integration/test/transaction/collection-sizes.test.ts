@@ -1,7 +1,6 @@
 import { collectionPrefix } from '@flotilla/region';
 import { TestCluster, userOf } from '@flotilla/test-harness';
-import { clusterKeyOf } from '@flotilla/transaction';
-import { collectionSizes } from '@flotilla/transaction/internal';
+import { clusterKeyOf, collectionSizes } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 
 test('sizes are added up over regions, and a user is told only of the own collection and its indexes', async () => {

@@ -3,8 +3,7 @@ import type { StoreChannels } from '@flotilla/client';
 import { collectionPrefix } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
 import { TestCluster, type TestNode } from '@flotilla/test-harness';
-import { clusterKeyOf } from '@flotilla/transaction';
-import type { Commit, CommitChange } from '@flotilla/transaction/internal';
+import { type Commit, type CommitChange, clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { intercepting } from './faulty-channels.ts';
 

@@ -1,8 +1,7 @@
 // What an operator sees of locks and claims, and what an abort does.
 import { collectionPrefix } from '@flotilla/region';
 import { TestCluster } from '@flotilla/test-harness';
-import { clusterKeyOf } from '@flotilla/transaction';
-import { HolderClient } from '@flotilla/transaction/internal';
+import { clusterKeyOf, HolderClient } from '@flotilla/transaction';
 import { expect, onTestFinished, test } from 'vitest';
 import { intercepting } from './faulty-channels.ts';
 import { never } from './queue-processes.ts';

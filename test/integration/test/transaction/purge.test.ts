@@ -1,8 +1,7 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { SchedulerCore } from '@flotilla/scheduler';
 import { TestCluster, type TestNode } from '@flotilla/test-harness';
-import { clusterKeyOf } from '@flotilla/transaction';
-import { type PurgeOptions, purge } from '@flotilla/transaction/internal';
+import { clusterKeyOf, type PurgeOptions, purge } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { never, processOf } from './queue-processes.ts';
 

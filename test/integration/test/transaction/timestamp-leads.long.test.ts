@@ -1,7 +1,6 @@
 // Calendar times while timestamps are ahead of the clock: after restores, and after a clock that was ahead has been set right.
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
-import { timestampIn } from '@flotilla/protocol';
-import { physicalPartOf } from '@flotilla/protocol/internal';
+import { physicalPartOf, timestampIn } from '@flotilla/protocol';
 import { noAncestry, SchedulerCore, timestampAfterLoss } from '@flotilla/scheduler';
 import { TestCluster } from '@flotilla/test-harness';
 import { createTransactionClient } from '@flotilla/transaction';

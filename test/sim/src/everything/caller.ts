@@ -1,6 +1,5 @@
 import type { Random, Timers } from '@flotilla/runtime';
-import type { IndexingClient, QueryableCollection } from '@flotilla/transaction';
-import type { ChangeCalls, JoinCalls, QueueCalls } from '@flotilla/transaction/internal';
+import type { ChangeCalls, IndexingClient, JoinCalls, QueryableCollection, QueueCalls } from '@flotilla/transaction';
 import { oneOf } from '../draws.ts';
 import { type IndexModel, indexModelsOf, userOf } from '../index-models.ts';
 import { type ConditionModel, drawCondition } from './conditions.ts';

@@ -1,7 +1,7 @@
 import { createRawClient, type RawClient } from '@flotilla/client';
 import { Deadline, type Random } from '@flotilla/runtime';
 import type { TestCluster, TestNode } from '@flotilla/test-harness';
-import { purge } from '@flotilla/transaction/internal';
+import { purge } from '@flotilla/transaction';
 import { ViolationError } from '../violation-error.ts';
 import { behindAuditor } from './collector.ts';
 import type { Auditor } from './watchers.ts';

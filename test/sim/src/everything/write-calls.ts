@@ -1,5 +1,4 @@
-import { ConditionError } from '@flotilla/transaction';
-import type { JoinCalls } from '@flotilla/transaction/internal';
+import { ConditionError, type JoinCalls } from '@flotilla/transaction';
 import { incrementWithinBounds } from './bounded-increments.ts';
 import { type Caller, type Intent, itemAt } from './caller.ts';
 import type { writeKinds } from './everything-plan.ts';

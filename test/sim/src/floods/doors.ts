@@ -1,5 +1,5 @@
 // The doors at which the stores of a simulation admit their users' work.
-import { type DoorRules, defaultDoorRules, doorOf } from '@flotilla/server/internal';
+import { type DoorRules, defaultDoorRules, doorOf } from '@flotilla/server';
 import type { TestCluster } from '@flotilla/test-harness';
 
 /** The rules of a door whose limits lie between `least` and twice that. Without `least`, a door keeps its defaults. */

@@ -1,8 +1,7 @@
 // A scene in which clients learn of indexes in the middle of a commit.
 import { tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
-import { clusterKeyOf } from '@flotilla/transaction';
-import type { JoinCalls } from '@flotilla/transaction/internal';
+import { clusterKeyOf, type JoinCalls } from '@flotilla/transaction';
 import { withAttempts } from '../attempts.ts';
 import { oneOf } from '../draws.ts';
 import { keysOf, requireEqual, type Scene } from './scene.ts';

@@ -1,7 +1,6 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { grpcStatus } from '@flotilla/rpc';
-import { openGrpc } from '@flotilla/rpc/internal';
+import { grpcStatus, openGrpc } from '@flotilla/rpc';
 import { connect } from 'flotilla';
 import { etcdserverpb } from 'flotilla/protocol';
 import { createSystemRuntime, silentLogger } from 'flotilla/runtime';

@@ -1,7 +1,7 @@
 // From the options that choose entries by their values to the ranges of the library.
 import type { Pair } from '@flotilla/client';
 import { assert } from '@flotilla/runtime';
-import { boundOfTexts, sampleOf, whereOfTexts } from '@flotilla/transaction/internal/text';
+import { boundOfTexts, sampleOf, whereOfTexts } from '@flotilla/transaction';
 import type { KeyRange, KeyReads } from '../../cluster-connection.ts';
 import { CommandError } from '../../command-context.ts';
 import type { CallLimits, Queries } from '../../entry-queries.ts';

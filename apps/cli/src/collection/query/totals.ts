@@ -1,5 +1,4 @@
-import { decodeTuple, type IndexPart, textOfField, tupleTextOf } from '@flotilla/transaction';
-import { typedJsonOf } from '@flotilla/transaction/internal/text';
+import { decodeTuple, type IndexPart, textOfField, tupleTextOf, typedJsonOf } from '@flotilla/transaction';
 import type { KeyRange } from '../../cluster-connection.ts';
 import { type Command, type CommandContext, CommandError, printResult } from '../../command-context.ts';
 import { exitCode } from '../../exit-code.ts';

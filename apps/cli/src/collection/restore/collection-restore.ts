@@ -3,8 +3,7 @@
 // step can be repeated, and a second run needs no place to go on from.
 import { isDeepStrictEqual } from 'node:util';
 import { hasCode, runBounded } from '@flotilla/runtime';
-import { type Entry, indexCopiesIn, type TransactionCollection } from '@flotilla/transaction';
-import type { TransactionClient } from '@flotilla/transaction/internal';
+import { type Entry, indexCopiesIn, type TransactionClient, type TransactionCollection } from '@flotilla/transaction';
 import { type CommandContext, CommandError } from '../../command-context.ts';
 import { exitCode } from '../../exit-code.ts';
 import { ProgressDisplay } from '../../load/progress-display.ts';

@@ -1,6 +1,5 @@
 import type { RestoreSource } from '@flotilla/archive';
-import type { flotillapb } from '@flotilla/protocol';
-import { physicalAt, timeOfPhysical } from '@flotilla/protocol/internal';
+import { type flotillapb, physicalAt, timeOfPhysical } from '@flotilla/protocol';
 import { formatTime } from '@flotilla/runtime';
 import { unknownTimeText } from '@flotilla/transaction';
 import { openRestoreSource, type SourceArguments } from '../../backup/open-source.ts';

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { Supervisor, startThread, type Thread } from '@flotilla/actor/internal';
+import { Supervisor, startThread, type Thread } from '@flotilla/actor';
 import { processClock, type Runtime, unreachable } from '@flotilla/runtime';
 import type { BackendLocation } from '../../backend/coordination-backend.ts';
 import type { RenewerEvent, RenewerMessage, ThreadEvent, ThreadMessage, ThreadStart } from './message.ts';

@@ -1,2 +1,0 @@
-export { Supervisor } from './supervisor.ts';
-export { startThread, type Thread } from './thread.ts';

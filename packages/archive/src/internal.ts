@@ -1,1 +1,0 @@
-export { directoryIdOf } from './directory-id.ts';

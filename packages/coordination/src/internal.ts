@@ -1,1 +1,0 @@
-export { revokeFormerSessions, type SessionList } from './embedded/session-list.ts';

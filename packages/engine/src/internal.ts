@@ -1,1 +1,0 @@
-export { crc32c } from './checksum.ts';

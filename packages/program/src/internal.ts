@@ -1,3 +1,0 @@
-export { ProgramOutput } from './program-output.ts';
-export { RunRecord } from './run-record.ts';
-export { logStopRequest } from './stop-requests.ts';

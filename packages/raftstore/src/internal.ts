@@ -1,1 +1,0 @@
-export type { CpuGauge } from './cpu/cpu-gauge.ts';

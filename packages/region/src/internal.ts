@@ -1,2 +1,0 @@
-export { collectionOfEntry, indexOfRow, ownerPrefixLength } from './collection-key.ts';
-export { intersectionOf } from './key-range.ts';

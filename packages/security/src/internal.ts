@@ -1,1 +1,0 @@
-export { onRetired, TrustWatch } from './trust-watch.ts';

@@ -1,1 +1,0 @@
-export { CrashEvidence } from './processes/crash-evidence.ts';
