@@ -174,7 +174,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
     schedulerClient: scheduler,
     runtime,
     localStore,
-    passWorker: 'thread',
+    pushdownWorker: 'thread',
   });
   cleanup.push('the transactions', () => transactions.whenClosed());
   registerTransactionMetrics(parts.registry, transactions);

@@ -420,11 +420,11 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     const aggregation = new Aggregation(this.#shape, range);
     const check = checkOfKeys(this.#shape, range, limits);
     const deps = this.#deps;
-    // Nearby replicas and the stores of release 0.7 have no passes, but can count.
-    const hasPasses = async () => !goesNearby(deps, limits.maxStaleMs) && deps.clusterVersion.allows('passes');
+    // Nearby replicas and the stores of release 0.7 have no pushdown scans, but can count.
+    const hasPushdown = async () => !goesNearby(deps, limits.maxStaleMs) && deps.clusterVersion.allows('passes');
     const read = async () => {
       const { totals } = aggregation;
-      if (totals.isCount && !(await withinTime(deps, limits, hasPasses)))
+      if (totals.isCount && !(await withinTime(deps, limits, hasPushdown)))
         totals.addCount(
           await visitEntries(deps, stored, false, limits, nearbyReaderOf(deps, this.#shape.prefix, limits)),
         );

@@ -81,7 +81,7 @@ export async function openLocalDatabase(
     throw error;
   }
   const parts = { store, kvEngine, schedulerClient, runtime };
-  const transactions = openTransactionStore({ ...parts, localStore: () => localStore, passWorker: 'thread' });
+  const transactions = openTransactionStore({ ...parts, localStore: () => localStore, pushdownWorker: 'thread' });
   const calls = createLocalStore(store, undefined, transactions, runtime);
   let archive: LocalArchive | undefined;
   /** The archive that this database does not write, because it is a trial copy. */

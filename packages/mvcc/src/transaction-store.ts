@@ -18,9 +18,9 @@ import { lockInfoOf, retryableError, takenError } from './key-error.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
 import { NearbyReads, type WatermarkSource } from './nearby/nearby-reads.ts';
-import { openPassWorker } from './passes/pass-worker.ts';
-import { RegionPasses } from './passes/region-passes.ts';
 import { isPatch, PatchWriter } from './patches/patch-writer.ts';
+import { openPushdownWorker } from './pushdown/pushdown-worker.ts';
+import { RegionPushdown } from './pushdown/region-pushdown.ts';
 import { ReadCheck } from './read-check.ts';
 import { type Change, contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RegionStorage, RegionView } from './region-storage.ts';
@@ -64,10 +64,10 @@ export interface TransactionStoreOptions {
   readonly watermarks?: WatermarkSource | undefined;
   /** For how long the store's node keeps old versions while the scheduler's setting is 0; ten minutes unless given. */
   readonly defaultLifetimeMs?: number | undefined;
-  /** The database that holds the regions, from which a worker reads long passes, and sizes are estimated. Without it passes are read as short ones are. */
+  /** The database that holds the regions, from which a worker reads long pushdown scans, and sizes are estimated. Without it they are read as short ones are. */
   readonly kvEngine?: Engine | undefined;
   /** Where that worker runs; in line unless given. Whoever chooses threads waits for `whenClosed` before closing the database. */
-  readonly passWorker?: 'inline' | 'thread' | undefined;
+  readonly pushdownWorker?: 'inline' | 'thread' | undefined;
 }
 
 /** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
@@ -100,7 +100,7 @@ export class TransactionStore {
   readonly #garbageCollector: GarbageCollector;
   readonly #steps: RegionSteps;
   readonly #reads: SnapshotReads;
-  readonly #passes: RegionPasses;
+  readonly #pushdown: RegionPushdown;
   readonly #patches: PatchWriter;
   readonly #backgroundScans: BackgroundScans;
   readonly #waits: WaitTable;
@@ -117,7 +117,7 @@ export class TransactionStore {
     kvEngine,
     limits: given,
     maxWalkedVersions,
-    passWorker = 'inline',
+    pushdownWorker = 'inline',
     runtime,
     storage,
     time,
@@ -152,8 +152,8 @@ export class TransactionStore {
     const writer = new EntryWriter(this.#steps);
     this.#patches = new PatchWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer, this.#counts);
-    const worker = kvEngine && openPassWorker(passWorker, kvEngine, runtime);
-    this.#passes = new RegionPasses(this.#steps, this.#reads, worker);
+    const worker = kvEngine && openPushdownWorker(pushdownWorker, kvEngine, runtime);
+    this.#pushdown = new RegionPushdown(this.#steps, this.#reads, worker);
     this.#backgroundScans = new BackgroundScans(this.#reads, this.#steps);
     const schemas = new SchemaVersions(this.#steps, indexAgent);
     const sweepers = new StoreSweepers(this.#steps, writer);
@@ -180,13 +180,13 @@ export class TransactionStore {
     this.#backgroundScans.close();
     this.#garbageCollector.close();
     this.#arbiter?.close();
-    void this.#passes.close();
+    void this.#pushdown.close();
   }
 
   /** Closes the store, and resolves when its threads have left the database. */
   whenClosed(): Promise<void> {
     if (!this.#isClosed) this.close();
-    return this.#passes.close();
+    return this.#pushdown.close();
   }
 
   /**
@@ -232,8 +232,8 @@ export class TransactionStore {
     return this.#reads.batch(request);
   }
 
-  pass(request: kvrpcpb.PassRequest): Promise<kvrpcpb.PassResponse> {
-    return this.#passes.pass(request);
+  pushdownScan(request: kvrpcpb.PassRequest): Promise<kvrpcpb.PassResponse> {
+    return this.#pushdown.scan(request);
   }
 
   async prewrite(given: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { keyBetween } from '../src/passes/middle-key.ts';
+import { keyBetween } from '../src/pushdown/middle-key.ts';
 
 test('the middle of two numbered keys halves their range', () => {
   const middle = keyBetween(Buffer.from('k00100000'), Buffer.from('k00300000'));

@@ -53,8 +53,10 @@ const fields = {
 const calls: Record<string, Call> = {
   get: (store, context) => store.get(kvrpcpb.GetRequest.create({ ...fields, context })),
   scan: (store, context) => store.scan(kvrpcpb.ScanRequest.create({ ...fields, context })),
-  'pass of a range': (store, context) => store.pass(kvrpcpb.PassRequest.create({ ...fields, keys: [], context })),
-  'pass of keys': (store, context) => store.pass(kvrpcpb.PassRequest.create({ ...fields, keys: [key], context })),
+  'pushdown scan of a range': (store, context) =>
+    store.pushdownScan(kvrpcpb.PassRequest.create({ ...fields, keys: [], context })),
+  'pushdown scan of keys': (store, context) =>
+    store.pushdownScan(kvrpcpb.PassRequest.create({ ...fields, keys: [key], context })),
   prewrite: (store, context) => store.prewrite(prewriteOf(context, key)),
   commit: (store, context) => store.commit(kvrpcpb.CommitRequest.create({ ...fields, context })),
   batchRollback: (store, context) => store.batchRollback(kvrpcpb.BatchRollbackRequest.create({ ...fields, context })),

@@ -49,7 +49,7 @@ it('counts each kind of request that meets a lock, and gives none of their answe
     write: () => store.entries.write(kvrpcpb.WriteEntryRequest.create({ key, value, startTs: 20n })),
     scan: () => store.scan(kvrpcpb.ScanRequest.create(range)),
     batch: () => store.batchRead(kvrpcpb.BatchReadRequest.create({ scans: [kvrpcpb.ScanRequest.create(range)] })),
-    pass: () => store.pass(kvrpcpb.PassRequest.create(range)),
+    pass: () => store.pushdownScan(kvrpcpb.PassRequest.create(range)),
     clear: () => store.entries.clear(kvrpcpb.ClearEntriesRequest.create({ ...range, startTs: 20n })),
     check: () =>
       store.validateReads(kvrpcpb.ValidateReadsRequest.create({ keys: [key], startVersion: 15n, version: 20n })),

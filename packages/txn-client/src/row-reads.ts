@@ -1,11 +1,11 @@
 // The reads of a snapshot that select or add up entries. Each gives the same result whether a store or this client looks at the values.
 import { keyText } from '@flotilla/region';
-import { type Condition, countOnly, PassSelection, Totals } from '@flotilla/txn-format';
+import { type Condition, countOnly, PushdownSelection, Totals } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
+import { selectHere } from './pushdown-scans.ts';
 import type { ByteRange } from './range-scan.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
-import { selectHere } from './store-passes.ts';
 
 /** Gives the time of each request. */
 type TimeOfStep = () => CallTime;
@@ -48,5 +48,5 @@ export async function countLasting(
 
 /** Adds entries that the client has. @throws {TransactionError} with code `invalidArgument` at a limit of the totals. */
 export function addPairs(pairs: readonly (BytePair | undefined)[], totals: Totals): void {
-  selectHere(pairs, new PassSelection({ totals }));
+  selectHere(pairs, new PushdownSelection({ totals }));
 }

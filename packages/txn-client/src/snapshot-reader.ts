@@ -6,7 +6,7 @@ import {
   clusterKeyOf,
   leaderTimestamp,
   maxBatchGets,
-  PassSelection,
+  PushdownSelection,
   pooledUserKeyOf,
   type RowOrder,
   targetsOfRows,
@@ -19,6 +19,7 @@ import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction, type Locks } from './lock-resolver.ts';
 import { asLockWait, awaitUnlock, lockTimeout } from './lock-wait.ts';
 import { ParallelScan } from './parallel-scan.ts';
+import { PushdownScans, selectedOf, selectHere } from './pushdown-scans.ts';
 import {
   type ByteRange,
   type PageSource,
@@ -29,7 +30,6 @@ import {
 } from './range-scan.ts';
 import { ReadMemory } from './read-memory.ts';
 import { requireFeature } from './required-feature.ts';
-import { StorePasses, selectedOf, selectHere } from './store-passes.ts';
 import { TransactionError } from './transaction-error.ts';
 import { TurnReads } from './turn-reads.ts';
 
@@ -63,7 +63,7 @@ export class SnapshotReader {
   readonly #version: bigint;
   readonly #isOfPast: true | undefined;
   readonly #pastLeadMs: number | undefined;
-  #passes: StorePasses | undefined;
+  #pushdown: PushdownScans | undefined;
   #ownLocks: OwnLocks | undefined;
   readonly #passLocks = new Set<bigint>();
   /** The first page of a scan, which has come with the timestamp. */
@@ -215,10 +215,10 @@ export class SnapshotReader {
 
   /** The pairs of those keys that an order returns, in any order. The others are added to its totals. */
   async selectPairs(keys: readonly Uint8Array[], order: RowOrder, timeOfPart: () => CallTime): Promise<BytePair[]> {
-    const selection = new PassSelection(order);
+    const selection = new PushdownSelection(order);
     const pairs: BytePair[] = [];
     this.memory.hasFoundOthers = true;
-    const unread = await this.#storePasses().passKeys(keys, selection, timeOfPart, {
+    const unread = await this.#pushdownScans().scanKeys(keys, selection, timeOfPart, {
       fields: (time, isRepeated) => this.#readFields(time, isRepeated),
       settle: (errors, time, passed) => this.settle(errors, time, passed),
       take: (answer) => {
@@ -231,12 +231,12 @@ export class SnapshotReader {
   }
 
   #selectedPages(range: ByteRange, order: RowOrder, timeOfPage: () => CallTime, firstPairs: number): Pages {
-    const source = this.#sourceOf(new PassSelection(order), timeOfPage);
+    const source = this.#sourceOf(new PushdownSelection(order), timeOfPage);
     const scan = new RangeScan(firstPageOf(range, firstPairs, this.#deps), undefined, source, this.#deps);
     return new ParallelScan(scan, order.totals !== undefined);
   }
 
-  #sourceOf(selection: PassSelection | undefined, timeOfPage: () => CallTime): PageSource {
+  #sourceOf(selection: PushdownSelection | undefined, timeOfPage: () => CallTime): PageSource {
     this.memory.hasFoundOthers = true;
     return {
       timeOfPage,
@@ -251,9 +251,9 @@ export class SnapshotReader {
     };
   }
 
-  #storePasses(): StorePasses {
-    this.#passes ??= new StorePasses(this.#deps);
-    return this.#passes;
+  #pushdownScans(): PushdownScans {
+    this.#pushdown ??= new PushdownScans(this.#deps);
+    return this.#pushdown;
   }
 
   /** As `pages`, without the empty one. */
@@ -378,8 +378,8 @@ export class SnapshotReader {
     return { version: this.version, isOfPast: this.#isOfPast, pastLeadMs: this.#pastLeadMs, waitMs };
   }
 
-  /** Asks the region in which the page begins. A selection or a long scan is a pass, where the store has those. */
-  #askForPage(page: ScanPage, time: CallTime, isRepeated = false, selection?: PassSelection): Promise<ScanAnswer> {
+  /** Asks the region in which the page begins. A selection or a long scan is a pushdown scan, where the store has those. */
+  #askForPage(page: ScanPage, time: CallTime, isRepeated = false, selection?: PushdownSelection): Promise<ScanAnswer> {
     const { end, isLong = false, limit, passed, range, start } = page;
     const { isReverse: reverse, maxLockWaitMs, withCatalog, withEntries } = range;
     const { isOfPast, pastLeadMs, version, waitMs } = this.#readFields(time, isRepeated, maxLockWaitMs);
@@ -403,17 +403,19 @@ export class SnapshotReader {
       return askInOrder(page, (key) => during('leader', this.#reads.scan(key, request, time)));
     const isPlain = withEntries !== true && withCatalog !== true && maxLockWaitMs === undefined;
     return askInOrder(page, async (key) => {
-      const mayPass = selection !== undefined || isPlain;
-      const answer = mayPass ? await this.#storePasses().passRange(key, request, page, selection, time) : undefined;
+      const mayPushDown = selection !== undefined || isPlain;
+      const answer = mayPushDown
+        ? await this.#pushdownScans().scanRange(key, request, page, selection, time)
+        : undefined;
       return answer ?? this.#scanInstead(key, request, selection, time);
     });
   }
 
-  /** Reads the beginning of a pass's page by a scan. */
+  /** Reads the beginning of a pushdown scan's page by a scan. */
   async #scanInstead(
     key: Uint8Array,
     request: kvrpcpb.WholeScanRequest,
-    selection: PassSelection | undefined,
+    selection: PushdownSelection | undefined,
     time: CallTime,
   ): Promise<ScanAnswer> {
     const limit = Math.min(request.limit, this.#deps.config.scanPagePairs);

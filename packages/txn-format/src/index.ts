@@ -107,7 +107,7 @@ export { type Ruling, stamped } from './released.ts';
 export { type Condition, ConditionBudget, decodeCondition, encodeCondition } from './rows/condition.ts';
 export { matcherOf, valueMatcherOf } from './rows/matcher.ts';
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';
-export { PassSelection, type RowOrder } from './rows/pass-selection.ts';
+export { PushdownSelection, type RowOrder } from './rows/pushdown-selection.ts';
 export { isFieldPath, RowWorkError, rowWorkLimits } from './rows/row-work.ts';
 export { type GroupTotals, Totals } from './rows/totals.ts';
 export {

@@ -103,7 +103,7 @@ const tables = [
     kvFenceEntries: storeCall(transaction.fenceEntries),
     kvReadNearby: storeCall(nearbyFields.read),
     kvBatchRead: storeCall(batchReadFields),
-    kvPass: storeCall(transaction.pass),
+    kvPass: storeCall(transaction.pushdownScan),
     kvWatermark: storeCall(nearbyFields.watermark, 'node'),
     kvReadClock: storeCall(transaction.readClock),
     kvVisitEntries: storeCall(transaction.visitEntries),

@@ -122,7 +122,7 @@ export const entryRange = {
   endKey: bound,
 };
 
-/** A pass that names keys has no range. */
+/** A pushdown scan that names keys has no range. */
 function unlessKeys(rule: Rule<Uint8Array, kvrpcpb.ReadRange>): Rule<Uint8Array, kvrpcpb.PassRequest> {
   return {
     refusalOf: (start, config, request) => {
@@ -226,7 +226,7 @@ export const transactionFields = {
     from: { ...upTo(({ maxKeyBytes }) => 2 * maxKeyBytes), demandsOf: () => [{ type: 'area', area: 'collections' }] },
   }),
 
-  pass: message<kvrpcpb.PassRequest>({
+  pushdownScan: message<kvrpcpb.PassRequest>({
     ...{ context, endKey: bound, version: timestamp, passLocks, pastLeadMs: compared, waitMs: boundedByHandler },
     keys: list(
       maxBatchGets,

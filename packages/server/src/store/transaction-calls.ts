@@ -103,7 +103,7 @@ function serveDataCalls(serve: Serve, store: TransactionStore): void {
   serve(TinyKv.kvGet, (request) => store.get(request));
   serve(TinyKv.kvScan, (request) => store.scan(request));
   serve(Transactions.kvBatchRead, (request) => store.batchRead(request));
-  serve(Transactions.kvPass, (request) => store.pass(request));
+  serve(Transactions.kvPass, (request) => store.pushdownScan(request));
   serve(TinyKv.kvPrewrite, (request) => store.prewrite(request));
   serve(TinyKv.kvCommit, (request) => store.commit(request));
   serve(TinyKv.kvBatchRollback, (request) => store.batchRollback(request));

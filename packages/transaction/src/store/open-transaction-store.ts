@@ -14,7 +14,7 @@ import { LockArbiter } from './lock-arbiter.ts';
 export interface OpenTransactionStoreOptions
   extends Pick<
     TransactionStoreOptions,
-    'defaultLifetimeMs' | 'hasHistoryFamily' | 'limits' | 'maxWalkedVersions' | 'passWorker'
+    'defaultLifetimeMs' | 'hasHistoryFamily' | 'limits' | 'maxWalkedVersions' | 'pushdownWorker'
   > {
   readonly store: Required<RaftStoreHandle> & Partial<Pick<RaftStore, 'regionChanges' | 'replicaView'>>;
   /** Whether expired entries of collections are removed in the background; true unless given. Reads never return them. */
@@ -26,7 +26,7 @@ export interface OpenTransactionStoreOptions
   readonly channels?: StoreChannels | undefined;
   /** How the store reaches its own regions. With this or `channels`, the store finishes the work on indexes that clients have left. */
   readonly localStore?: (() => LocalStore) | undefined;
-  /** The store's database, from which long passes are read. It is marked against release 0.4 before it gets an index that this release cannot keep. */
+  /** The store's database, from which long pushdown scans are read. It is marked against release 0.4 before it gets an index that this release cannot keep. */
   readonly kvEngine?: Engine | undefined;
 }
 
@@ -50,7 +50,7 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
     kvEngine: options.kvEngine,
     limits,
     maxWalkedVersions,
-    passWorker: options.passWorker,
+    pushdownWorker: options.pushdownWorker,
     runtime,
     storage: createRaftRegionStorage(store, runtime.timers),
     time: {

@@ -1,4 +1,4 @@
-// The pairs of a pass lie in one piece of memory, which goes from the worker thread to the client without a look at any of them.
+// The pairs of a pushdown scan lie in one piece of memory, which goes from the worker thread to the client without a look at any of them.
 //
 //   for each pair: key length (4), value length (4), commit timestamp (8), start timestamp (8), key, value
 import type { kvrpcpb } from '@flotilla/protocol';

@@ -17,18 +17,18 @@ export const whereMutants: readonly Mutant[] = [
     edits: [{ module: 'txn-client/read-view', find: '...cuts.map(successorOf)', replace: '...cuts' }],
   },
   {
-    id: 'pass-overlooks-locks',
-    description: 'the worker of a long pass is told of no lock, and so misses a commit that is under way',
+    id: 'pushdown-overlooks-locks',
+    description: 'the worker of a long pushdown scan is told of no lock, and so misses a commit that is under way',
     profile: 'scenes',
-    edits: [{ module: 'mvcc/passes/region-passes', find: 'from <= name && name < to', replace: 'false' }],
+    edits: [{ module: 'mvcc/pushdown/region-pushdown', find: 'from <= name && name < to', replace: 'false' }],
   },
   {
-    id: 'pass-counts-expired',
-    description: 'the worker of a long pass takes no entry for expired',
+    id: 'pushdown-counts-expired',
+    description: 'the worker of a long pushdown scan takes no entry for expired',
     profile: 'scenes',
     edits: [
       {
-        module: 'mvcc/passes/region-passes',
+        module: 'mvcc/pushdown/region-pushdown',
         find: 'keysPerScan,\n        expiredUpToMs,',
         replace: 'keysPerScan, expiredUpToMs: 0,',
       },

@@ -17,8 +17,8 @@ import { campaignAfterAbandonedTransfer, restartAfterShorterLog } from './leader
 import { newcomersWithoutIndexes } from './newcomer-scene.ts';
 import { openingsAloneAndServed } from './openings-scene.ts';
 import { indexFromBuildToRemoval } from './page-scenes.ts';
-import { totalsOfLongPasses } from './pass-scene.ts';
 import { racingPatches } from './patch-scene.ts';
+import { totalsOfLongScans } from './pushdown-scene.ts';
 import { batchBeyondAnswer, scanOverOverwrittenKey } from './read-scenes.ts';
 import { loneRelay } from './relay-scene.ts';
 import type { Scene } from './scene.ts';
@@ -42,7 +42,7 @@ export const scenes: readonly Scene[] = [
   formerWriterBehindSplit,
   indexFromBuildToRemoval,
   racingPatches,
-  totalsOfLongPasses,
+  totalsOfLongScans,
   racingCheckedCommits,
   newcomersWithoutIndexes,
 ];

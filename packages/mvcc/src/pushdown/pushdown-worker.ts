@@ -3,16 +3,16 @@ import { availableParallelism } from 'node:os';
 import { spawnThreadWorker, type TaskWorker } from '@flotilla/actor';
 import type { Engine } from '@flotilla/engine';
 import { nextTurn, type Runtime } from '@flotilla/runtime';
-import type { PassThreadData } from './entry.ts';
-import { type PassResult, type PassTask, runPassTask } from './pass-task.ts';
+import type { PushdownThreadData } from './entry.ts';
+import { type PushdownResult, type PushdownTask, runPushdownTask } from './pushdown-task.ts';
 
-/** Runs the long passes of one store. */
-export interface PassWorker {
+/** Runs the long pushdown scans of one store. */
+export interface PushdownWorker {
   readonly isOnThread: boolean;
   /** Whether a task is worth giving now. */
   readonly isUsable: boolean;
   /** Resolves with `undefined` if the task has failed, or was no longer wanted when its turn came. */
-  run(task: PassTask, isWanted: () => boolean): Promise<PassResult | undefined>;
+  run(task: PushdownTask, isWanted: () => boolean): Promise<PushdownResult | undefined>;
   close(): Promise<void>;
 }
 
@@ -25,16 +25,16 @@ const taskDeadlineMs = 60_000;
 const restAfterFailureMs = 10_000;
 
 /** A database in memory, and a program whose bundler has left the thread's module behind, get a worker in line. */
-export function openPassWorker(place: 'inline' | 'thread', engine: Engine, runtime: Runtime): PassWorker {
+export function openPushdownWorker(place: 'inline' | 'thread', engine: Engine, runtime: Runtime): PushdownWorker {
   const entry = place === 'thread' && engine.path !== undefined ? findEntry() : undefined;
-  if (entry !== undefined) return new PassThreads(entry, engine, runtime);
+  if (entry !== undefined) return new PushdownThreads(entry, engine, runtime);
   return {
     isOnThread: false,
     isUsable: true,
     async run(task, isWanted) {
       await nextTurn(runtime.timers);
       // The store's own reading meets the failure again, and reports it.
-      return isWanted() ? runPassTask(engine, task, runtime.clock).catch(() => undefined) : undefined;
+      return isWanted() ? runPushdownTask(engine, task, runtime.clock).catch(() => undefined) : undefined;
     },
     close: async () => {},
   };
@@ -42,7 +42,7 @@ export function openPassWorker(place: 'inline' | 'thread', engine: Engine, runti
 
 function findEntry(): URL | undefined {
   try {
-    const entry = new URL('../../dist/passes/entry.bundle.js', String(import.meta.url));
+    const entry = new URL('../../dist/pushdown/entry.bundle.js', String(import.meta.url));
     return existsSync(entry) ? entry : undefined;
   } catch {
     // A bundle in CommonJS has no address.
@@ -51,18 +51,18 @@ function findEntry(): URL | undefined {
 }
 
 interface Errand {
-  readonly task: PassTask;
+  readonly task: PushdownTask;
   readonly isWanted: () => boolean;
-  readonly resolve: (result: PassResult | undefined) => void;
+  readonly resolve: (result: PushdownResult | undefined) => void;
 }
 
 interface Lane {
-  readonly worker: TaskWorker<PassTask>;
+  readonly worker: TaskWorker<PushdownTask>;
   errand: Errand | undefined;
 }
 
 /** Threads that take tasks from one queue. The store's door bounds that queue. */
-class PassThreads implements PassWorker {
+class PushdownThreads implements PushdownWorker {
   readonly isOnThread = true;
   readonly #entry: URL;
   readonly #engine: Engine;
@@ -84,7 +84,7 @@ class PassThreads implements PassWorker {
     return isRested && this.#closing === undefined && this.#engine.integrity?.isWary === false;
   }
 
-  run(task: PassTask, isWanted: () => boolean): Promise<PassResult | undefined> {
+  run(task: PushdownTask, isWanted: () => boolean): Promise<PushdownResult | undefined> {
     return new Promise((resolve) => {
       this.#waiting.push({ task, isWanted, resolve });
       this.#handOut();
@@ -112,14 +112,14 @@ class PassThreads implements PassWorker {
   #addLane(): Lane | undefined {
     if (this.#lanes.length >= Math.min(maxThreads, availableParallelism())) return undefined;
     const { clock, logger, timers } = this.#runtime;
-    const end = (result: PassResult | undefined): void => {
+    const end = (result: PushdownResult | undefined): void => {
       lane.errand?.resolve(this.#engine.integrity?.isWary === false ? result : undefined);
       lane.errand = undefined;
       this.#handOut();
     };
-    const worker = spawnThreadWorker<PassTask, PassResult | undefined>({
+    const worker = spawnThreadWorker<PushdownTask, PushdownResult | undefined>({
       ...{ name: 'pass', entry: this.#entry, logger, timers },
-      workerData: { kvPath: this.#engine.path as string } satisfies PassThreadData,
+      workerData: { kvPath: this.#engine.path as string } satisfies PushdownThreadData,
       ...{ capacity: 1, maxAttempts: 1, deadlineMs: taskDeadlineMs, idleMs: threadIdleMs, releasesProcess: true },
       onResult: end,
       onFailure: () => {

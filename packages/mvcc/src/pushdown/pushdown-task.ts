@@ -1,4 +1,4 @@
-// A long pass as its worker sees it. The worker reads the database as it is when the task's turn comes, and knows nothing of raft.
+// A long pushdown scan as its worker sees it. The worker reads the database as it is when the task's turn comes, and knows nothing of raft.
 import { dataRanges, type Engine } from '@flotilla/engine';
 import type { kvrpcpb } from '@flotilla/protocol';
 import { type KeyRange, keyText } from '@flotilla/region';
@@ -10,10 +10,10 @@ import { rangeWithin } from '../records/key-walk.ts';
 import type { ScanHelp } from '../steps/scan.ts';
 import { createShortcutHits } from '../transaction-figures.ts';
 import { isExpiredBy, type Scanned } from '../view-scan.ts';
-import { type EncodedOrder, passRegion, type RowResults } from './row-work.ts';
+import { type EncodedOrder, type RowResults, scanWithPushdown } from './row-work.ts';
 
-/** A pass, with what the leader remembered when it gave the task. Plain data. */
-export interface PassTask {
+/** A pushdown scan, with what the leader remembered when it gave the task. Plain data. */
+export interface PushdownTask {
   readonly region: KeyRange;
   readonly request: kvrpcpb.WholeScanRequest;
   readonly order: EncodedOrder;
@@ -22,12 +22,12 @@ export interface PassTask {
   readonly expiredUpToMs: number;
   readonly hasHistoryFamily: boolean;
   readonly runs: readonly TombstoneRun[];
-  /** The names of the keys that might be locked; `undefined` for all. A later lock commits after the pass's timestamp. */
+  /** The names of the keys that might be locked; `undefined` for all. A later lock commits after the pushdown scan's timestamp. */
   readonly locked: readonly string[] | undefined;
 }
 
 /** The response, and what the leader has to take in. */
-export interface PassResult {
+export interface PushdownResult {
   readonly response: Scanned<RowResults>;
   readonly expired: readonly Uint8Array[];
   readonly runs: readonly TombstoneRun[];
@@ -37,7 +37,7 @@ export interface PassResult {
 }
 
 /** Runs a task on a snapshot of its own. */
-export async function runPassTask(engine: Engine, task: PassTask, clock: Clock): Promise<PassResult> {
+export async function runPushdownTask(engine: Engine, task: PushdownTask, clock: Clock): Promise<PushdownResult> {
   const { expiredUpToMs, hasHistoryFamily, limits, mostExpired, order, region, request } = task;
   const found = { expired: [] as Uint8Array[], runs: [] as TombstoneRun[], keys: 0, bytes: 0 };
   const locked = task.locked && new Set(task.locked);
@@ -55,7 +55,7 @@ export async function runPassTask(engine: Engine, task: PassTask, clock: Clock):
   const { end, start } = rangeWithin(region, request.startKey, request.endKey);
   const snapshot = recordsOf(engine.snapshot(dataRanges(start, end)), region);
   try {
-    const response = await passRegion(snapshot, request, help, order);
+    const response = await scanWithPushdown(snapshot, request, help, order);
     return { ...found, response };
   } finally {
     await snapshot.close();

@@ -1,5 +1,5 @@
-// A pass has a leader select or add up the pairs that it reads. Where the cluster has no passes, or a snapshot is read at nearby replicas,
-// the caller reads all pairs and selects them itself, with the same `PassSelection`.
+// A pushdown scan has a leader select or add up the pairs that it reads. Where the cluster has no pushdown scans, or a snapshot is read at nearby replicas,
+// the caller reads all pairs and selects them itself, with the same `PushdownSelection`.
 import { weightOf, weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion, isReservedRange } from '@flotilla/region';
@@ -8,7 +8,7 @@ import {
   encodeCondition,
   encodeTotalsSpec,
   maxBatchGets,
-  type PassSelection,
+  type PushdownSelection,
   RowWorkError,
   unpackPairs,
 } from '@flotilla/txn-format';
@@ -23,7 +23,7 @@ import { TransactionError } from './transaction-error.ts';
 
 type Order = Pick<kvrpcpb.PassRequest, 'returnsExpiring' | 'totals' | 'where'>;
 
-/** What a pass over keys needs of its snapshot's reader. */
+/** What a pushdown scan over keys needs of its snapshot's reader. */
 interface KeySource extends Pick<PageSource, 'settle'> {
   fields(
     time: CallTime,
@@ -34,11 +34,11 @@ interface KeySource extends Pick<PageSource, 'settle'> {
 
 const noBytes = new Uint8Array(0);
 
-/** Sends the passes of one snapshot. */
-export class StorePasses {
+/** Sends the pushdown scans of one snapshot. */
+export class PushdownScans {
   readonly #deps: ClientDependencies;
-  readonly #orders = new WeakMap<PassSelection, Order>();
-  /** Whether the scheduler or a store has said that the cluster has no passes. */
+  readonly #orders = new WeakMap<PushdownSelection, Order>();
+  /** Whether the scheduler or a store has said that the cluster has no pushdown scans. */
   #areLacking: boolean;
 
   constructor(deps: ClientDependencies) {
@@ -47,11 +47,11 @@ export class StorePasses {
   }
 
   /** Asks the region of `clusterKey` for a page of a scan. Resolves with `undefined` if that has to be a plain scan. */
-  async passRange(
+  async scanRange(
     clusterKey: Uint8Array,
     scan: kvrpcpb.WholeScanRequest,
     { isLong = false, wantsMiddle = false }: ScanPage,
-    selection: PassSelection | undefined,
+    selection: PushdownSelection | undefined,
     time: CallTime,
   ): Promise<ScanAnswer | undefined> {
     if (!isReservedRange(scan.startKey, scan.endKey)) return undefined;
@@ -67,9 +67,9 @@ export class StorePasses {
   }
 
   /** Has the leaders of some keys select their pairs. Resolves with the keys that the caller has to read itself. */
-  async passKeys(
+  async scanKeys(
     keys: readonly Uint8Array[],
-    selection: PassSelection,
+    selection: PushdownSelection,
     timeOfPart: () => CallTime,
     source: KeySource,
   ): Promise<readonly Uint8Array[]> {
@@ -80,15 +80,15 @@ export class StorePasses {
     const unread: Uint8Array[] = [];
     const batches = await this.#deps.requests.batchByRegion(placed, ({ key }) => key.length, time, maxBatchGets);
     await eachBatch(batches, async (batch) => {
-      for (const { key } of await this.#passBatch(batch, selection, timeOfPart, source)) unread.push(key);
+      for (const { key } of await this.#scanBatch(batch, selection, timeOfPart, source)) unread.push(key);
     });
     return unread;
   }
 
   /** Resolves with the keys that are left because a store lacks the call. */
-  async #passBatch(
+  async #scanBatch(
     batch: readonly PlacedKey[],
-    selection: PassSelection,
+    selection: PushdownSelection,
     timeOfPart: () => CallTime,
     source: KeySource,
   ): Promise<readonly PlacedKey[]> {
@@ -132,7 +132,7 @@ export class StorePasses {
     return !this.#areLacking;
   }
 
-  /** Resolves with `undefined` if the store has gone back to a release without passes. */
+  /** Resolves with `undefined` if the store has gone back to a release without pushdown scans. */
   async #ask(clusterKey: Uint8Array, build: Build, weight: number, time: CallTime): Promise<ScanAnswer | undefined> {
     const { clusterVersion, requests } = this.#deps;
     const { kvPass } = flotillapb.Transactions;
@@ -160,7 +160,7 @@ export class StorePasses {
     }
   }
 
-  #orderOf(selection: PassSelection | undefined): Order | undefined {
+  #orderOf(selection: PushdownSelection | undefined): Order | undefined {
     if (selection === undefined) return undefined;
     const { returnsExpiring, totals, where } = selection;
     const order =
@@ -178,14 +178,17 @@ export class StorePasses {
 type Build = (context: kvrpcpb.Context, region: ScanAnswer['region']) => Partial<kvrpcpb.PassRequest>;
 
 /** The pairs of an answer that the caller gets. What the selection adds up has been added afterwards. */
-export function selectedOf({ response: { pairs }, totals }: ScanAnswer, selection: PassSelection): readonly BytePair[] {
+export function selectedOf(
+  { response: { pairs }, totals }: ScanAnswer,
+  selection: PushdownSelection,
+): readonly BytePair[] {
   if (totals === undefined) return selectHere(pairs, selection);
   withinRowLimits(() => selection.totals?.merge(totals));
   return pairs;
 }
 
 /** As `selectedOf`, for pairs that no store has selected. */
-export function selectHere(pairs: readonly (BytePair | undefined)[], selection: PassSelection): BytePair[] {
+export function selectHere(pairs: readonly (BytePair | undefined)[], selection: PushdownSelection): BytePair[] {
   return withinRowLimits(() =>
     pairs.filter((pair): pair is BytePair => pair !== undefined && selection.takes(pair.key, pair.value)),
   );

@@ -1,4 +1,4 @@
-// Long passes, which a few keys reach through tiny pages. The stores run their worker in line.
+// Long pushdown scans, which a few keys reach through tiny pages. The stores run their worker in line.
 import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
 import type { EngineSnapshot } from '@flotilla/engine';
 import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
@@ -27,13 +27,13 @@ async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
 async function start(nodes: number, faults = (inner: StoreChannels) => inner, seed = 1) {
   const cluster = await TestCluster.start(nodes, { seed, transactionLimits: { keysPerScan: 4 } });
   onTestFinished(() => cluster.close());
-  const passes = { sent: [] as kvrpcpb.PassRequest[], underWay: 0, mostUnderWay: 0 };
+  const scans = { sent: [] as kvrpcpb.PassRequest[], underWay: 0, mostUnderWay: 0 };
   const noting = intercepting('KvPass', async (send, _count, request) => {
-    passes.sent.push(request as kvrpcpb.PassRequest);
-    passes.underWay += 1;
-    passes.mostUnderWay = Math.max(passes.mostUnderWay, passes.underWay);
+    scans.sent.push(request as kvrpcpb.PassRequest);
+    scans.underWay += 1;
+    scans.mostUnderWay = Math.max(scans.mostUnderWay, scans.underWay);
     return send().finally(() => {
-      passes.underWay -= 1;
+      scans.underWay -= 1;
     });
   });
   const config = { scanPagePairs: 3, timeoutMs: 60_000 };
@@ -45,13 +45,13 @@ async function start(nodes: number, faults = (inner: StoreChannels) => inner, se
     const { logical, physical } = cluster.scheduler.allocateTimestamps(1);
     return timestampOf(physical, logical);
   };
-  return { accounts, cluster, db, now, passes };
+  return { accounts, cluster, db, now, scans };
 }
 
 test.for([1, 2, 3])(
-  'passes see whole transfers amid splits, merges, elections and collections (seed %i)',
+  'pushdown scans see whole transfers amid splits, merges, elections and collections (seed %i)',
   async (seed) => {
-    const { accounts, cluster, db, passes } = await start(3, undefined, seed);
+    const { accounts, cluster, db, scans } = await start(3, undefined, seed);
     const random = createSeededRandom(seed);
     const regions = () => cluster.scheduler.regions().map(({ region }) => region);
     let isOver = false;
@@ -104,11 +104,11 @@ test.for([1, 2, 3])(
     isOver = true;
     await cluster.run(running);
     expect(checks).toBeGreaterThan(4);
-    expect(passes.sent.filter(({ isLong }) => isLong).length).toBeGreaterThan(20);
+    expect(scans.sent.filter(({ isLong }) => isLong).length).toBeGreaterThan(20);
   },
 );
 
-/** Sends a long pass, whose worker takes its snapshot only once `meanwhile` has ended. */
+/** Sends a long pushdown scan, whose worker takes its snapshot only once `meanwhile` has ended. */
 async function passAround(scene: Awaited<ReturnType<typeof start>>, meanwhile: () => Promise<unknown>) {
   const { cluster, now } = scene;
   const { kvEngine } = await cluster.awaitLeader();
@@ -119,7 +119,7 @@ async function passAround(scene: Awaited<ReturnType<typeof start>>, meanwhile: (
   });
   let isHeld = false;
   const spy = vi.spyOn(kvEngine, 'snapshot').mockImplementation((ranges) => {
-    if (!new Error().stack?.includes('runPassTask'))
+    if (!new Error().stack?.includes('runPushdownTask'))
       return Object.getPrototypeOf(kvEngine).snapshot.call(kvEngine, ranges);
     spy.mockRestore();
     isHeld = true;
@@ -141,7 +141,7 @@ async function passAround(scene: Awaited<ReturnType<typeof start>>, meanwhile: (
   return outcome.response;
 }
 
-test('a pass whose versions are collected before its worker reads is refused', async () => {
+test('a pushdown scan whose versions are collected before its worker reads is refused', async () => {
   const scene = await start(1);
   const { accounts, cluster, db } = scene;
   const { errors, packedPairs } = await passAround(scene, async () => {
@@ -155,7 +155,7 @@ test('a pass whose versions are collected before its worker reads is refused', a
   });
 });
 
-test('a pass whose store has lost the region before its worker reads is refused', async () => {
+test('a pushdown scan whose store has lost the region before its worker reads is refused', async () => {
   const scene = await start(3);
   const { cluster } = scene;
   const former = await cluster.awaitLeader();
@@ -165,7 +165,7 @@ test('a pass whose store has lost the region before its worker reads is refused'
   expect(regionError?.notLeader).toBeDefined();
 });
 
-test('a long pass leaves out expired entries, and commits their expiry', async () => {
+test('a long pushdown scan leaves out expired entries, and commits their expiry', async () => {
   const { accounts, cluster } = await start(1);
   for (const n of [70, 71, 110]) await cluster.run(accounts.put(nameOf(n), accountOf(n), { ttlMs: 1_000 }));
   await cluster.sleep(2_000);
@@ -176,60 +176,60 @@ test('a long pass leaves out expired entries, and commits their expiry', async (
 });
 
 test('the halves of a region are read side by side, and so are regions', async () => {
-  const { accounts, cluster, passes } = await start(1);
+  const { accounts, cluster, scans } = await start(1);
   expect((await cluster.run(accounts.aggregate())).count).toBe(120);
-  expect(passes.mostUnderWay).toBe(4);
+  expect(scans.mostUnderWay).toBe(4);
   for (const n of [3, 6]) await cluster.orders.split(clusterKeyOf(keyOf(n)));
   const few = () => cluster.run(accounts.aggregate({ end: nameOf(9) }));
   await few();
-  passes.mostUnderWay = 0;
+  scans.mostUnderWay = 0;
   expect((await few()).count).toBe(9);
-  expect(passes.mostUnderWay).toBe(3);
+  expect(scans.mostUnderWay).toBe(3);
 });
 
-test('a short search sends one request, and a short scan no pass', async () => {
-  const { accounts, cluster, passes } = await start(1);
+test('a short search sends one request, and a short scan no pushdown scan', async () => {
+  const { accounts, cluster, scans } = await start(1);
   expect(await cluster.run(collect(accounts.scan({ limit: 30 })))).toHaveLength(30);
-  expect(passes.sent).toEqual([]);
+  expect(scans.sent).toEqual([]);
   expect(await cluster.run(collect(accounts.scan({ where: { n: gte(1) }, limit: 2 })))).toHaveLength(2);
-  expect(passes.sent).toMatchObject([{ isLong: false }]);
+  expect(scans.sent).toMatchObject([{ isLong: false }]);
 });
 
-test('a pass stops when its caller does', async () => {
+test('a pushdown scan stops when its caller does', async () => {
   const aborting = new AbortController();
   const abortAt = intercepting('KvPass', (send, count) => {
     if (count === 8) aborting.abort();
     return send();
   });
-  const { accounts, cluster, passes } = await start(1, abortAt);
+  const { accounts, cluster, scans } = await start(1, abortAt);
   await expect(cluster.run(accounts.aggregate({ signal: aborting.signal }))).rejects.toMatchObject({
     code: 'cancelled',
   });
   await cluster.sleep(5_000);
-  expect(passes.sent.length).toBeLessThan(12);
+  expect(scans.sent.length).toBeLessThan(12);
 
   const search = accounts.scan({ where: { n: gte(30) } })[Symbol.asyncIterator]();
   await cluster.run(search.next());
-  const sent = passes.sent.length;
+  const sent = scans.sent.length;
   await cluster.sleep(5_000);
-  expect(passes.sent.length).toBeLessThanOrEqual(sent + 4);
+  expect(scans.sent.length).toBeLessThanOrEqual(sent + 4);
 });
 
-test('the client reads on by itself where a store has gone back to a release without passes', async () => {
+test('the client reads on by itself where a store has gone back to a release without pushdown scans', async () => {
   const unknown: AttemptOutcome<never> = {
     type: 'refused',
     isInvalid: false,
     cause: Object.assign(new Error('unknown'), { code: 12 }),
   };
   const everySixth = intercepting('KvPass', async (send, count) => (count % 6 === 0 ? unknown : send()));
-  const { accounts, cluster, passes } = await start(1, everySixth);
+  const { accounts, cluster, scans } = await start(1, everySixth);
   expect(await cluster.run(accounts.aggregate({ sum: 'cents' }))).toMatchObject({ count: 120, sum: 1_200 });
   expect(await cluster.run(collect(accounts.keys({ where: { n: gte(10) } })))).toEqual(numbers.slice(10).map(nameOf));
   expect(await cluster.run(collect(accounts.keys()))).toEqual(numbers.map(nameOf));
-  expect(passes.sent.length).toBeGreaterThanOrEqual(12);
+  expect(scans.sent.length).toBeGreaterThanOrEqual(12);
 });
 
-test('a store refuses a pass over what its user may not read, and a malformed one', async () => {
+test('a store refuses a pushdown scan over what its user may not read, and a malformed one', async () => {
   const { cluster, now } = await start(1);
   const senderOf = (name: string) => {
     const client = new ProtocolClient(cluster, name, userOf(cluster, name));

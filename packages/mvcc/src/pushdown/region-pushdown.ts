@@ -1,7 +1,7 @@
-// A pass is a scan, or a batch of gets, of which only the matching pairs or their totals are answered. It passes the same door, waits for
+// A pushdown scan reads a range, or a batch of keys, of which only the matching pairs or their totals are answered. It passes the same door, waits for
 // the same writes, and commits the same expiries. A long one is read by a worker, from a snapshot that the worker takes later.
 //
-// That snapshot shows the same at the pass's timestamp if, when the worker has finished, the store leads the region in the same term and
+// That snapshot shows the same at the scan's timestamp if, when the worker has finished, the store leads the region in the same term and
 // epoch, and the safe point has not passed the timestamp. Otherwise the worker's result is dropped.
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
@@ -9,12 +9,19 @@ import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { SnapshotReads } from '../snapshot-reads.ts';
 import { snapshotRefusal } from '../steps/read.ts';
 import { type Scanned, scanHere, type ViewScan } from '../view-scan.ts';
-import type { PassTask } from './pass-task.ts';
-import type { PassWorker } from './pass-worker.ts';
-import { type EncodedOrder, passRegion, type RowResults, refusalFor, responseOf, selectionOf } from './row-work.ts';
+import type { PushdownTask } from './pushdown-task.ts';
+import type { PushdownWorker } from './pushdown-worker.ts';
+import {
+  type EncodedOrder,
+  type RowResults,
+  refusalFor,
+  responseOf,
+  scanWithPushdown,
+  selectionOf,
+} from './row-work.ts';
 
 const noBytes = new Uint8Array(0);
-/** What one request reads on a worker thread. The pass of a caller who has gone ends within these limits. */
+/** What one request reads on a worker thread. The scan of a caller who has gone ends within these limits. */
 const threadLimits = { keysPerScan: 65_536, scanMs: 100 };
 
 /** The client asks again after this refusal, and the request is then read on the store's own thread, unless the worker is well. */
@@ -23,20 +30,20 @@ const notReadByWorker = errorpb.Error.create({
   serverIsBusy: { reason: 'pass not read' },
 });
 
-/** Answers the passes of a store's regions. */
-export class RegionPasses {
+/** Answers the pushdown scans of a store's regions. */
+export class RegionPushdown {
   readonly #steps: RegionSteps;
   readonly #reads: SnapshotReads;
-  readonly #worker: PassWorker | undefined;
+  readonly #worker: PushdownWorker | undefined;
 
-  constructor(steps: RegionSteps, reads: SnapshotReads, worker: PassWorker | undefined) {
+  constructor(steps: RegionSteps, reads: SnapshotReads, worker: PushdownWorker | undefined) {
     this.#steps = steps;
     this.#reads = reads;
     this.#worker = worker;
   }
 
-  async pass(request: kvrpcpb.PassRequest): Promise<kvrpcpb.PassResponse> {
-    const passed = await (request.keys.length > 0 ? this.#passKeys(request) : this.#passRange(request));
+  async scan(request: kvrpcpb.PassRequest): Promise<kvrpcpb.PassResponse> {
+    const scanned = await (request.keys.length > 0 ? this.#scanKeys(request) : this.#scanRange(request));
     const {
       examined,
       middleKey = noBytes,
@@ -45,8 +52,8 @@ export class RegionPasses {
       regionError,
       resumeKey,
       totals = noBytes,
-    } = passed;
-    const errors = passed.pairs.flatMap(({ error }) => error ?? []);
+    } = scanned;
+    const errors = scanned.pairs.flatMap(({ error }) => error ?? []);
     return kvrpcpb.PassResponse.create({
       regionError,
       errors,
@@ -63,7 +70,7 @@ export class RegionPasses {
     await this.#worker?.close();
   }
 
-  async #passRange(request: kvrpcpb.PassRequest): Promise<Scanned<RowResults>> {
+  async #scanRange(request: kvrpcpb.PassRequest): Promise<Scanned<RowResults>> {
     const { clock } = this.#steps.runtime;
     const { isLong, keysOnly, limit, returnsExpiring, totals, wantsMiddle, where } = request;
     const order = { returnsExpiring, totals, wantsMiddle, where };
@@ -77,13 +84,13 @@ export class RegionPasses {
     if (isLong && worker?.isUsable === true) {
       const untilMs = clock.monotonicMs() + (request.context?.maxExecutionDurationMs || Number.POSITIVE_INFINITY);
       const isWanted = (): boolean => clock.monotonicMs() < untilMs;
-      const passed = await this.#reads.scanBy(scan, (one) => passAside(one, order, worker, isWanted));
-      if (passed.regionError !== notReadByWorker || !isWanted()) return passed;
+      const scanned = await this.#reads.scanBy(scan, (one) => scanOnWorker(one, order, worker, isWanted));
+      if (scanned.regionError !== notReadByWorker || !isWanted()) return scanned;
     }
-    return this.#reads.scanBy(scan, (one) => scanHere(one, (...walk) => passRegion(...walk, order)));
+    return this.#reads.scanBy(scan, (one) => scanHere(one, (...walk) => scanWithPushdown(...walk, order)));
   }
 
-  async #passKeys(request: kvrpcpb.PassRequest): Promise<Scanned<RowResults>> {
+  async #scanKeys(request: kvrpcpb.PassRequest): Promise<Scanned<RowResults>> {
     const { isOfPast, keys, keysOnly, passLocks, pastLeadMs, version, waitMs } = request;
     const gets = keys.map((key) =>
       kvrpcpb.GetRequest.create({ key, version, passLocks, isOfPast, pastLeadMs, waitMs }),
@@ -110,10 +117,10 @@ export class RegionPasses {
   }
 }
 
-async function passAside(
+async function scanOnWorker(
   scan: ViewScan,
   order: EncodedOrder,
-  worker: PassWorker,
+  worker: PushdownWorker,
   isWanted: () => boolean,
 ): Promise<Scanned<RowResults>> {
   const { context, expired, request, steps, view } = scan;
@@ -142,7 +149,7 @@ function taskOf(
   { expiredUpToMs, limits, request, steps, view }: ViewScan,
   order: EncodedOrder,
   isOnThread: boolean,
-): PassTask {
+): PushdownTask {
   const { locked, tombstones } = steps.knowledge.memory(view);
   const [from, to] = [keyText(request.startKey), keyText(request.endKey)];
   // A message takes along the whole buffer in which some bytes lie.

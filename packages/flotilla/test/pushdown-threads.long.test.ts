@@ -1,4 +1,4 @@
-// Long passes on real worker threads.
+// Long pushdown scans on real worker threads.
 import { execFile } from 'node:child_process';
 import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -27,7 +27,7 @@ async function filled(db: Database) {
   return rowsOf(db);
 }
 
-/** The threads that have answered a pass during the test. */
+/** The threads that have answered a pushdown scan during the test. */
 let threads: Set<Worker>;
 beforeEach(() => {
   const answering = new Set<Worker>();
@@ -81,7 +81,7 @@ test.for(ways)('threads read one snapshot while it is written to, %s', async ([,
   expect(threads.size).toBeGreaterThan(0);
 });
 
-test('a pass outlasts the end of its thread, and a close ends the threads and frees the directory', async () => {
+test('a pushdown scan outlasts the end of its thread, and a close ends the threads and frees the directory', async () => {
   const directory = await temporaryDirectory();
   const first = closedAfterTest(await open(directory));
   await (await filled(first)).aggregate();
@@ -116,7 +116,7 @@ test('threads leave out what has expired or was deleted, and wait for no open tr
   expect(threads.size).toBeGreaterThan(0);
 });
 
-test('a pass over a damaged block fails, and does not count the rest', async () => {
+test('a pushdown scan over a damaged block fails, and does not count the rest', async () => {
   const directory = await temporaryDirectory();
   const first = closedAfterTest(await open(directory));
   const mark = 'Zq8-only-here-0f3Kx';
@@ -161,7 +161,7 @@ test('a thread keeps its program alive while it reads, and no longer', async () 
   expect(await outputOf(await countingProgram())).toBe(`${rows} true\n`);
 });
 
-test('a bundled program reads long passes itself', async () => {
+test('a bundled program reads long pushdown scans itself', async () => {
   const { outputFiles } = await build({
     stdin: { contents: await countingProgram(), resolveDir: import.meta.dirname },
     ...{ bundle: true, write: false, platform: 'node', format: 'esm', external: ['classic-level', '@node-rs/crc32'] },

@@ -13,7 +13,7 @@ export type RowOrder =
     };
 
 /** Carries an order out, in a store or in a client. */
-export class PassSelection {
+export class PushdownSelection {
   readonly where: Condition | undefined;
   readonly totals: Totals | undefined;
   readonly returnsExpiring: boolean;

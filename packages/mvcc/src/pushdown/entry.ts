@@ -1,19 +1,19 @@
 import { serveTaskHandler } from '@flotilla/actor';
 import { EngineError, openClassicLevelEngine } from '@flotilla/engine';
 import { systemClock } from '@flotilla/runtime';
-import { type PassResult, type PassTask, runPassTask } from './pass-task.ts';
+import { type PushdownResult, type PushdownTask, runPushdownTask } from './pushdown-task.ts';
 
 /** The data that the thread is started with. */
-export interface PassThreadData {
+export interface PushdownThreadData {
   readonly kvPath: string;
 }
 
-serveTaskHandler<PassTask, PassResult | undefined, PassThreadData>(async ({ kvPath }) => {
+serveTaskHandler<PushdownTask, PushdownResult | undefined, PushdownThreadData>(async ({ kvPath }) => {
   const engine = await openClassicLevelEngine({ path: kvPath, readOnly: true });
   return {
     async handle(task, emit) {
       try {
-        const result = await runPassTask(engine, task, systemClock);
+        const result = await runPushdownTask(engine, task, systemClock);
         const { packed } = result.response;
         emit(result, packed && [packed.buffer]);
       } catch (error) {

@@ -1,4 +1,4 @@
-// A scene whose ranges are long enough for the worker of passes, which the few keys of the other profiles seldom reach.
+// A scene whose ranges are long enough for the worker of pushdown scans, which the few keys of the other profiles seldom reach.
 import { tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import { clusterKeyOf } from '@flotilla/transaction';
@@ -12,8 +12,9 @@ const patience = { timeoutMs: 90_000 };
 const keyAt = (at: number): string => `k${1_000 + at}`;
 
 /** Each round's commit leaves its locks behind for a while, and an entry has just expired. */
-export const totalsOfLongPasses: Scene = {
-  description: 'long passes add up a range beside locks, expiries, transfers, splits, crashes and garbage collection',
+export const totalsOfLongScans: Scene = {
+  description:
+    'long pushdown scans add up a range beside locks, expiries, transfers, splits, crashes and garbage collection',
   options: { transactionLimits: { keysPerScan: 8 } },
   async play({ cluster, random }) {
     await cluster.grow(3);

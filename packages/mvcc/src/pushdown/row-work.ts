@@ -1,9 +1,9 @@
-// What a pass does with the pairs that it finds, on whichever thread.
+// What a pushdown scan does with the pairs that it finds, on whichever thread.
 import { kvrpcpb } from '@flotilla/protocol';
 import {
   decodeCondition,
   decodeTotalsSpec,
-  PassSelection,
+  PushdownSelection,
   packPairs,
   RowWorkError,
   Totals,
@@ -17,7 +17,7 @@ import { middleKeyOf } from './middle-key.ts';
 /** The fields of a request that say what is to be done with its pairs. */
 export type EncodedOrder = Pick<kvrpcpb.PassRequest, 'returnsExpiring' | 'totals' | 'wantsMiddle' | 'where'>;
 
-/** What a pass answers beside its errors, which are the only `pairs` of its response. */
+/** What a pushdown scan answers beside its errors, which are the only `pairs` of its response. */
 export interface RowResults {
   readonly packed: Uint8Array<ArrayBuffer>;
   readonly totals: Uint8Array;
@@ -29,15 +29,15 @@ export interface RowResults {
 const noBytes = new Uint8Array(0);
 
 /** The selection for one request. @throws {RowWorkError} */
-export function selectionOf({ returnsExpiring, totals, where }: EncodedOrder): PassSelection {
+export function selectionOf({ returnsExpiring, totals, where }: EncodedOrder): PushdownSelection {
   const condition = where.length === 0 ? undefined : decodeCondition(where);
-  if (totals.length === 0) return new PassSelection({ where: condition });
-  return new PassSelection({ totals: new Totals(decodeTotalsSpec(totals), condition), returnsExpiring });
+  if (totals.length === 0) return new PushdownSelection({ where: condition });
+  return new PushdownSelection({ totals: new Totals(decodeTotalsSpec(totals), condition), returnsExpiring });
 }
 
-/** The response of a pass that has taken `pairs`, among which are its errors. @throws {RowWorkError} */
+/** The response of a pushdown scan that has taken `pairs`, among which are its errors. @throws {RowWorkError} */
 export function responseOf(
-  { examined, totals }: PassSelection,
+  { examined, totals }: PushdownSelection,
   pairs: readonly kvrpcpb.KvPair[],
   resumeKey: Uint8Array,
 ): Scanned<RowResults> {
@@ -48,7 +48,7 @@ export function responseOf(
 }
 
 /** As `scanRegion`, with an order for the pairs. */
-export async function passRegion(
+export async function scanWithPushdown(
   snapshot: RecordSnapshot,
   request: kvrpcpb.WholeScanRequest,
   help: ScanHelp,
@@ -66,7 +66,7 @@ export async function passRegion(
   }
 }
 
-/** The response of a pass whose order has failed. Any other error is thrown again. */
+/** The response of a pushdown scan whose order has failed. Any other error is thrown again. */
 export function refusalFor(error: unknown): Scanned<RowResults> {
   if (error instanceof RowWorkError) return { ...kvrpcpb.ScanResponse.create(), refusal: error.message };
   throw error;

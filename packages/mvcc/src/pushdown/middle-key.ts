@@ -1,4 +1,4 @@
-// Where to split the rest of a long pass, so that two threads read one region. The split is a guess from the keys alone: a part that turns
+// Where to split the rest of a long pushdown scan, so that two threads read one region. The split is a guess from the keys alone: a part that turns
 // out to be the larger one is split again, and an empty one costs one request.
 import type { kvrpcpb } from '@flotilla/protocol';
 import { pooledUserKeyOf } from '@flotilla/txn-format';
