@@ -19,7 +19,7 @@ export const serveConsole: Command<ConsoleArguments> = async (context, { insecur
   const load = createRequire(import.meta.url);
   const { openSharedDirectory, startConsole }: typeof import('./directory-console.ts') = load('./directory-console.js');
   const directory = await openDirectory(context, openSharedDirectory);
-  const keeper = keepProcessAlive(runtime.timers);
+  const keepAlive = keepProcessAlive(runtime.timers);
   try {
     const serving = startConsole(directory, { insecure, port, isEditable: !readOnly, timeoutMs: options.timeoutMs });
     await using served = await serving.catch(explainListening);
@@ -27,7 +27,7 @@ export const serveConsole: Command<ConsoleArguments> = async (context, { insecur
     if (!interrupt.aborted) await once(interrupt, 'abort');
     return exitCode.ok;
   } finally {
-    keeper.cancel();
+    keepAlive.cancel();
     await directory.close();
   }
 };

@@ -1,4 +1,4 @@
-import { ArchiveKeeper } from '@flotilla/archive/keeper';
+import { ArchiveSupervisor } from '@flotilla/archive/supervisor';
 import type { RaftStore } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import { OperatorClient, type SchedulerClient } from '@flotilla/scheduler-client';
@@ -20,9 +20,9 @@ export interface ArchiveParts {
 }
 
 /** Lets the node write the cluster's archive when it is its turn. The credentials are those of the node's own environment. */
-export function keepArchive(parts: ArchiveParts, store: RaftStore, transactions: TransactionStore): ArchiveKeeper {
+export function keepArchive(parts: ArchiveParts, store: RaftStore, transactions: TransactionStore): ArchiveSupervisor {
   const { runtime, scheduler: schedulerClient } = parts;
-  const keeper = new ArchiveKeeper({
+  const supervisor = new ArchiveSupervisor({
     store,
     runtime,
     schedulerClient,
@@ -37,7 +37,7 @@ export function keepArchive(parts: ArchiveParts, store: RaftStore, transactions:
       },
     }),
   });
-  parts.cleanup.push('the archive', () => keeper.close());
-  registerArchiveMetrics(parts.registry, () => keeper.status());
-  return keeper;
+  parts.cleanup.push('the archive', () => supervisor.close());
+  registerArchiveMetrics(parts.registry, () => supervisor.status());
+  return supervisor;
 }

@@ -1,6 +1,6 @@
 // A node that is alone, as that of `open` with `listen`, may always end before its periodic duties have their turn. In a cluster the
 // duties pass to the nodes that stay.
-import type { ArchiveKeeper } from '@flotilla/archive/keeper';
+import type { ArchiveSupervisor } from '@flotilla/archive/supervisor';
 import type { RaftStore } from '@flotilla/raftstore';
 import { type Closing, Deadline, poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { repeatVersionCollection, type VersionCollectionOptions } from '@flotilla/transaction';
@@ -19,7 +19,7 @@ const leastStopMs = 5_000;
 /** Has a sole node's store catch up soon after its start. Returns a function that catches up before a stop, if there is a need. */
 export function tendShortRun(
   { cleanup, runtime }: { readonly cleanup: CleanupStack; readonly runtime: Runtime },
-  { archive, store }: { readonly archive: ArchiveKeeper; readonly store: RaftStore },
+  { archive, store }: { readonly archive: ArchiveSupervisor; readonly store: RaftStore },
   collection: Omit<VersionCollectionOptions, 'isResponsible'>,
 ): (closing: Closing) => Promise<void> | undefined {
   const startedMs = runtime.clock.monotonicMs();
@@ -39,7 +39,7 @@ export function tendShortRun(
     deadline.end();
   };
   const beforeStop = async (closing: Closing): Promise<void> => {
-    // The keeper may not have looked for its archive yet.
+    // The supervisor may not have looked for its archive yet.
     const isKnown = (): boolean =>
       archive.hasNoArchive || archive.status() !== undefined || runtime.clock.monotonicMs() - startedMs > afterStartMs;
     await poll(runtime, { policy: retryPolicies.inProcess, signal: closing.signal }, isKnown).catch(() => {});

@@ -1,4 +1,4 @@
-import type { ArchiveKeeper } from '@flotilla/archive/keeper';
+import type { ArchiveSupervisor } from '@flotilla/archive/supervisor';
 import { createMachineClient } from '@flotilla/client';
 import type { StoreHistory } from '@flotilla/console';
 import { createCoordinationMachine, followAccess, machineRange, recordsOfDump } from '@flotilla/coordination/machine';
@@ -69,7 +69,7 @@ export interface ServingStore {
   readonly store: RaftStore;
   /** The store's transaction layer, shared by all callers. */
   readonly transactions: TransactionStore;
-  readonly archive: ArchiveKeeper;
+  readonly archive: ArchiveSupervisor;
   /** The store as it is known to the scheduler. */
   readonly description: metapb.Store;
   /** Unix time in milliseconds. */

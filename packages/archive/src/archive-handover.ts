@@ -24,7 +24,7 @@ type ProbeRequest = flotillapb.ProbeArchiveRequest;
 /** Has the node of another store probe the target. Resolves with whether it has answered that it can use the target; never rejects. */
 export type AskToProbe = (storeId: number, request: ProbeRequest, signal: AbortSignal) => Promise<boolean>;
 
-/** The dependencies of a handover, which are among those of a keeper. */
+/** The dependencies of a handover, which are among those of a supervisor. */
 export interface HandoverOptions {
   readonly store: Pick<RaftStore, 'execute' | 'status' | 'storeId'>;
   readonly runtime: Runtime;

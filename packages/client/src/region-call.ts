@@ -194,7 +194,7 @@ export class RegionCaller {
     // A store of this process does not keep the process alive. The timer of the call's deadline does, or else this one.
     const { localStore, runtime } = this.#options;
     const isUntimed = localStore !== undefined && !Number.isFinite(deadline.limitMs);
-    const keeper = isUntimed ? keepProcessAlive(runtime.timers) : undefined;
+    const keepAlive = isUntimed ? keepProcessAlive(runtime.timers) : undefined;
     const counted = first?.counted ?? new CountedRequest(this.admission, request, request.method.path);
     try {
       const answer = await this.#repeat(request, deadline, counted, first);
@@ -202,7 +202,7 @@ export class RegionCaller {
       return answer;
     } finally {
       counted.end();
-      keeper?.cancel();
+      keepAlive?.cancel();
       this.#underWay.delete(deadline);
       this.#awaited.delete(deadline);
       deadline.dispose();

@@ -81,7 +81,7 @@ export type {
 } from './indexes/index-calls.ts';
 export { type IndexCopy, indexCopiesIn, indexNamesIn } from './indexes/index-copy.ts';
 export { indexAsJson, indexText } from './indexes/index-definition.ts';
-export { IndexKeeper } from './indexes/index-keeper.ts';
+export { IndexMaintainer } from './indexes/index-maintainer.ts';
 export { indexFieldsOf } from './indexes/index-row.ts';
 export { removeRetiredRows } from './indexes/retired-rows.ts';
 export { nextStepOf, SchemaChangeRunner } from './indexes/schema-change.ts';

@@ -123,14 +123,14 @@ export class LocalArchive {
 
   /** Brings the archive up to date. @throws {BackupError} if it lacks writes. */
   async completeAtExit(): Promise<void> {
-    const keeper = keepProcessAlive(this.#runtime.timers);
+    const keepAlive = keepProcessAlive(this.#runtime.timers);
     try {
       await this.#complete('restorable');
     } catch (error) {
       // The holder of a shared directory closes it at the same time.
       if (!this.#isFinal) throw error;
     } finally {
-      keeper.cancel();
+      keepAlive.cancel();
     }
   }
 

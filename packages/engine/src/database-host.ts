@@ -7,7 +7,7 @@ import type { KeyRange } from './engine.ts';
 import type { EngineError } from './engine-error.ts';
 import { type HostPresence, showPresence } from './host-presence.ts';
 import { DamageError } from './integrity/damage.ts';
-import { KeptValues, type ValueKeeper } from './kept-values.ts';
+import { KeptValues, type OldValueSink } from './kept-values.ts';
 import type { LevelEngine } from './level-engine.ts';
 import { toEngineError } from './level-failure.ts';
 import type { PendingOperation } from './pending-writes.ts';
@@ -25,7 +25,7 @@ import {
 interface Guest {
   readonly threadId: number;
   readonly answers: Int32Array;
-  readonly views: Map<number, RemoteKeeper>;
+  readonly views: Map<number, RemoteSink>;
   /** The epochs of its reads that are under way, by the id of the question. */
   readonly reads: Map<number, number>;
 }
@@ -33,7 +33,7 @@ interface Guest {
 type Outcome = Omit<HostMessage, 'to' | 'id'>;
 
 /** Collects, for a view in another thread, the values that were replaced, until the view asks for them. */
-class RemoteKeeper implements ValueKeeper {
+class RemoteSink implements OldValueSink {
   readonly #known: KeptValues;
   #unsent: PendingOperation[];
   /** What the view is answered once a value that it needs could not be read. */
@@ -121,7 +121,7 @@ export class DatabaseHost {
         const { view, ranges } = message;
         guest.views.set(
           view,
-          this.#engine.addKeeper(ranges, (pending) => new RemoteKeeper(ranges, pending, guest.answers)),
+          this.#engine.addSink(ranges, (pending) => new RemoteSink(ranges, pending, guest.answers)),
         );
         return;
       }
@@ -137,8 +137,8 @@ export class DatabaseHost {
         return;
       case 'takeKept': {
         const { from, id, view } = message;
-        const keeper = guest.views.get(view);
-        this.#answer(guest, { to: from, id, kept: keeper?.take(), error: keeper?.loss });
+        const sink = guest.views.get(view);
+        this.#answer(guest, { to: from, id, kept: sink?.take(), error: sink?.loss });
         return;
       }
       case 'get':
@@ -229,8 +229,8 @@ export class DatabaseHost {
   }
 
   #closeView(guest: Guest, view: number): void {
-    const keeper = guest.views.get(view);
-    if (keeper !== undefined) this.#engine.releaseKeeper(keeper);
+    const sink = guest.views.get(view);
+    if (sink !== undefined) this.#engine.releaseSink(sink);
     guest.views.delete(view);
   }
 

@@ -12,12 +12,12 @@ const entryBytes = 200;
 const behindAllKeys = '\u0100';
 
 /** Keeps the values that keys had before they changed. */
-export interface ValueKeeper {
+export interface OldValueSink {
   /** Whether the value of a key has to be kept before it changes for the first time. */
   needs(key: Uint8Array): boolean;
   /** Keeps what a key was, `undefined` where there was none. Invariant: before the first write that changes it begins. */
   keep(key: Uint8Array, value: Uint8Array | undefined): void;
-  /** Tells that a value is about to change which could not be read, so that the keeper's moment is lost. */
+  /** Tells that a value is about to change which could not be read, so that the sink's moment is lost. */
   lose?(error: EngineError): void;
   /** Makes room in memory, if that is due. The write waits for it. Never rejects. */
   relieve?(): Promise<void> | undefined;

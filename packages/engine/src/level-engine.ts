@@ -5,7 +5,7 @@ import { checkKey, EngineError } from './engine-error.ts';
 import { defaultEngineLimits, type EngineLimits } from './engine-limits.ts';
 import type { DebtMeter } from './flow/debt-meter.ts';
 import type { Integrity } from './integrity/integrity.ts';
-import type { ValueKeeper } from './kept-values.ts';
+import type { OldValueSink } from './kept-values.ts';
 import type { Level, LevelFiles } from './level.ts';
 import { toEngineError } from './level-failure.ts';
 import { LevelReader } from './level-reader.ts';
@@ -36,7 +36,7 @@ export class LevelEngine extends ViewEngine {
   readonly #reader: LevelReader;
   readonly #cache: ValueCache | undefined;
   readonly #queue: LevelWriteQueue;
-  readonly #keepers = new Set<ValueKeeper>();
+  readonly #sinks = new Set<OldValueSink>();
   #space: SpaceReclaimer | undefined;
   /** The removal of the spills of views that are closed. */
   #removals: Promise<unknown> | undefined;
@@ -54,7 +54,7 @@ export class LevelEngine extends ViewEngine {
       diskWork: this.diskWork,
       before: async (batches) => {
         for (const batch of batches) overwritten.note(batch);
-        if (this.#keepers.size > 0) await this.#keepValues(batches);
+        if (this.#sinks.size > 0) await this.#keepValues(batches);
         await this.epochs.settled();
         if (this.#space !== undefined) await this.#space.beforeWrite(batches);
       },
@@ -131,67 +131,67 @@ export class LevelEngine extends ViewEngine {
   }
 
   /**
-   * Adds a keeper, which receives each value in its ranges before that value changes. The keeper starts with the
-   * pending writes, so that keeper and LevelDB together show the database as it is now.
+   * Adds a sink, which receives each value in its ranges before that value changes. The sink starts with the
+   * pending writes, so that sink and LevelDB together show the database as it is now.
    */
-  addKeeper<Keeper extends ValueKeeper>(
+  addSink<Sink extends OldValueSink>(
     ranges: readonly KeyRange[],
-    create: (pending: readonly PendingOperation[]) => Keeper,
-  ): Keeper {
+    create: (pending: readonly PendingOperation[]) => Sink,
+  ): Sink {
     this.#checkOpen();
-    const keeper = create(this.#pending.within(ranges));
-    this.#keepers.add(keeper);
-    return keeper;
+    const sink = create(this.#pending.within(ranges));
+    this.#sinks.add(sink);
+    return sink;
   }
 
-  /** Ends what {@link addKeeper} began. */
-  releaseKeeper(keeper: ValueKeeper): void {
-    this.#keepers.delete(keeper);
+  /** Ends what {@link addSink} began. */
+  releaseSink(sink: OldValueSink): void {
+    this.#sinks.delete(sink);
   }
 
   protected override openView(ranges: readonly KeyRange[]): LevelView {
-    return this.addKeeper(ranges, (pending) => new LevelView(this.#reader, ranges, pending, this.limits));
+    return this.addSink(ranges, (pending) => new LevelView(this.#reader, ranges, pending, this.limits));
   }
 
   protected override closeView(view: LevelView): void {
-    this.releaseKeeper(view);
+    this.releaseSink(view);
     const removal = view.close();
     if (removal !== undefined) this.#removals = Promise.all([this.#removals, removal]);
   }
 
-  /** Gives the keepers the values that the batches are about to change. */
+  /** Gives the sinks the values that the batches are about to change. */
   async #keepValues(batches: readonly OperationBatch[]): Promise<void> {
     const keys: Uint8Array[] = [];
-    const keepers: ValueKeeper[][] = [];
-    let open = [...this.#keepers];
+    const sinks: OldValueSink[][] = [];
+    let open = [...this.#sinks];
     for (const { operations } of batches) {
       for (let position = 0; position < operations.length; position += 2) {
         const key = operations[position] as Uint8Array;
-        const needing = keepersOf(key, open);
+        const needing = sinksOf(key, open);
         if (needing === undefined) continue;
         keys.push(Buffer.from(key));
-        keepers.push(needing);
+        sinks.push(needing);
         if (keys.length < this.limits.valuesKeptAtOnce) continue;
-        await this.#keep(keys.splice(0), keepers.splice(0));
-        open = open.filter((keeper) => this.#keepers.has(keeper));
+        await this.#keep(keys.splice(0), sinks.splice(0));
+        open = open.filter((sink) => this.#sinks.has(sink));
       }
     }
-    if (keys.length > 0) await this.#keep(keys, keepers);
+    if (keys.length > 0) await this.#keep(keys, sinks);
   }
 
-  /** Gives the value of each key to the keepers at the same position. */
-  async #keep(keys: Uint8Array[], keepers: readonly (readonly ValueKeeper[])[]): Promise<void> {
+  /** Gives the value of each key to the sinks at the same position. */
+  async #keep(keys: Uint8Array[], sinks: readonly (readonly OldValueSink[])[]): Promise<void> {
     // A value that cannot be read ends the snapshots that needed it. The write goes on: it may be the repair of damage, and after a failed
     // write the engine would take no other.
     const values = await this.#reader.getMany(keys).catch(failureOfRead);
     for (const [position, key] of keys.entries()) {
       const value = Array.isArray(values) ? values[position] : await this.#reader.get(key).catch(failureOfRead);
-      for (const keeper of keepers[position] ?? []) {
-        if (value instanceof EngineError) keeper.lose?.(value);
-        else keeper.keep(key, value);
+      for (const sink of sinks[position] ?? []) {
+        if (value instanceof EngineError) sink.lose?.(value);
+        else sink.keep(key, value);
       }
     }
-    const reliefs = [...this.#keepers].flatMap((keeper) => keeper.relieve?.() ?? []);
+    const reliefs = [...this.#sinks].flatMap((sink) => sink.relieve?.() ?? []);
     if (reliefs.length > 0) await Promise.all(reliefs);
   }
 
@@ -205,13 +205,13 @@ function failureOfRead(error: unknown): EngineError {
   throw error;
 }
 
-/** The keepers that need a key's value. Hardly any key has one, so no list is made for the others. */
-function keepersOf(key: Uint8Array, keepers: readonly ValueKeeper[]): ValueKeeper[] | undefined {
-  let needing: ValueKeeper[] | undefined;
-  for (const keeper of keepers) {
-    if (!keeper.needs(key)) continue;
+/** The sinks that need a key's value. Hardly any key has one, so no list is made for the others. */
+function sinksOf(key: Uint8Array, sinks: readonly OldValueSink[]): OldValueSink[] | undefined {
+  let needing: OldValueSink[] | undefined;
+  for (const sink of sinks) {
+    if (!sink.needs(key)) continue;
     needing ??= [];
-    needing.push(keeper);
+    needing.push(sink);
   }
   return needing;
 }

@@ -4,7 +4,7 @@ import { compareBytes, hasEnd } from './byte-order.ts';
 import type { EngineReader, IterateOptions, KeyRange, KeyValue, ScanOptions } from './engine.ts';
 import { checkKey, type EngineError } from './engine-error.ts';
 import { defaultEngineLimits, type EngineLimits } from './engine-limits.ts';
-import { KeptValues, type ValueKeeper } from './kept-values.ts';
+import { KeptValues, type OldValueSink } from './kept-values.ts';
 import { toEngineError } from './level-failure.ts';
 import type { PendingOperation } from './pending-writes.ts';
 import { ValueSpill } from './value-spill.ts';
@@ -52,7 +52,7 @@ const maxIterationBytes = 4 * 1024 * 1024;
  * different then. The view keeps these values: first those that had yet to be written when it was made, and from then on the value of each
  * key that a write is about to change. So a view may stay open for long, and writes go on.
  */
-export class LevelView implements EngineReader, ValueKeeper {
+export class LevelView implements EngineReader, OldValueSink {
   readonly #current: CurrentReader;
   readonly #kept: KeptValues;
   readonly #pairsPerSlice: number;

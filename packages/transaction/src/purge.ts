@@ -6,7 +6,7 @@
 //
 // No step leaves a state behind that would have to be undone, so a purge that has failed is simply run again.
 import { refusedError, type StoreChannels } from '@flotilla/client';
-import { type ConfinedDependencies, IndexKeeper, removeRetiredRows } from '@flotilla/collection';
+import { type ConfinedDependencies, IndexMaintainer, removeRetiredRows } from '@flotilla/collection';
 import {
   earliestTimeOfPhysical,
   flotillapb,
@@ -74,21 +74,21 @@ export async function purge(client: TransactionClientOptions, options: PurgeOpti
   const runner: TransactionRunner<Uint8Array> = new TransactionRunner(
     client,
     codecOf('bytes'),
-    new IndexKeeper(() => runner.deps),
+    new IndexMaintainer(() => runner.deps),
   );
   const { channels } = runner;
   const deps = confinedDependenciesOf(runner);
   const ending = new AbortController();
   const signal = AbortSignal.any([ending.signal, options.signal ?? ending.signal]);
   // The socket of a shared directory keeps no process alive, and a process that runs out of work ends with the code 0.
-  const keeper = keepProcessAlive(deps.runtime.timers);
+  const keepAlive = keepProcessAlive(deps.runtime.timers);
   try {
     return await runSteps({ channels, deps, schedulerClient: client.schedulerClient, signal }, options);
   } catch (error) {
     throw toTransactionError(error);
   } finally {
     ending.abort();
-    keeper.cancel();
+    keepAlive.cancel();
     await runner.close();
   }
 }

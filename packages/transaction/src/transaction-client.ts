@@ -9,7 +9,7 @@ import {
   type CollectionSize,
   commitsOf,
   estimateSizes,
-  IndexKeeper,
+  IndexMaintainer,
   listCollections,
   listIndexedCollections,
   type MigrateOptions,
@@ -146,7 +146,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
 
   constructor(options: TransactionClientOptions, codec: DataCodec<Data>) {
     const { runtime, schedulerClient } = options;
-    const indexes = new IndexKeeper(() => this.#transactions.deps);
+    const indexes = new IndexMaintainer(() => this.#transactions.deps);
     const transactions = new TransactionRunner(options, codec, indexes);
     const retryQueue = new RetryQueue(runtime.timers, maxHoldMs);
     const transactWithoutSnapshot: QueueDependencies['transact'] = (body, options, weight) =>

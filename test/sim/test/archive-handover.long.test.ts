@@ -12,7 +12,7 @@ async function archived() {
   await cluster.sleep(500);
   const order = flotillapb.StartArchiveRequest.create({ url: archive.target.url, keepMs: 86_400_000 });
   await cluster.run(
-    archive.order('start', (keeper) => keeper.startArchive(order)),
+    archive.order('start', (supervisor) => supervisor.startArchive(order)),
     120_000,
   );
   await cluster.sleep(2_000);

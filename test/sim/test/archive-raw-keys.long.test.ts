@@ -17,7 +17,7 @@ async function archived({ hasOldKey = true } = {}) {
   const put = (key: string, value: string) => cluster.run(client.put(Buffer.from(key), Buffer.from(value)));
   if (hasOldKey) await put('raw/zz', 'old');
   const order = flotillapb.StartArchiveRequest.create({ url: archive.target.url, keepMs: 86_400_000 });
-  const starting = archive.order('start', (keeper) => keeper.startArchive(order));
+  const starting = archive.order('start', (supervisor) => supervisor.startArchive(order));
   await cluster.run(starting, 120_000);
   await cluster.sleep(2_000);
   const files = new ArchiveFiles(archive.access, cluster.clock, new AbortController().signal);

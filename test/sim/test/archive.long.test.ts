@@ -37,7 +37,7 @@ async function archived({ keepMs = 86_400_000, limits = {}, files = new Map(), s
   await cluster.sleep(500);
   if (source !== undefined) await restoreInto(cluster, source);
   const order = flotillapb.StartArchiveRequest.create({ url: archive.target.url, keepMs });
-  const starting = archive.order('start', (keeper) => keeper.startArchive(order));
+  const starting = archive.order('start', (supervisor) => supervisor.startArchive(order));
   await cluster.run(starting, 120_000);
   await cluster.sleep(2_000);
   const nowMs = (): number => Math.ceil(cluster.clock.clock.wallMs());
@@ -109,11 +109,11 @@ test('a start without keep removes no file that the stored keep needs', async ()
     await put(`week ${week}`);
   }
   await cluster.run(
-    archive.order('stop', (keeper) => keeper.stopArchive()),
+    archive.order('stop', (supervisor) => supervisor.stopArchive()),
     120_000,
   );
   await cluster.run(
-    archive.order('start', (keeper) => keeper.startArchive(order)),
+    archive.order('start', (supervisor) => supervisor.startArchive(order)),
     120_000,
   );
   await cluster.sleep(5_000);

@@ -7,7 +7,7 @@ import { recordOfLine } from '../collection/typed-entry.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { classifyPutFailure, describeFailure } from '../failure.ts';
-import { CheckpointKeeper } from '../load/checkpoint-keeper.ts';
+import { CheckpointWriter } from '../load/checkpoint-writer.ts';
 import { type InputReading, inputReading, type ReadingOptions } from '../load/input-reading.ts';
 import type { InputRecord } from '../load/input-record.ts';
 import { type LoadEnd, Loader } from '../load/loader.ts';
@@ -66,9 +66,9 @@ async function run(
     fingerprint === undefined || args.restart === true
       ? freshStart
       : await findResumePoint(input, target, fingerprint, (text) => terminal.writeError(`${text}\n`));
-  const keeper =
+  const checkpointWriter =
     fingerprint &&
-    new CheckpointKeeper(input.name, target, fingerprint, (error) =>
+    new CheckpointWriter(input.name, target, fingerprint, (error) =>
       note(`this load cannot be resumed if it stops: ${describeFailure(error).message}`),
     );
   const batcher = new PutBatcher((pairs) => keys.putMany(pairs), runtime.timers, defaultPutBatcherConfig);
@@ -106,7 +106,7 @@ async function run(
     bytes: loader.prefix.offset,
     totalBytes: input.totalBytes,
   }));
-  const checkpoints = runtime.timers.every(checkpointPeriodMs, () => keeper?.keep(loader.prefix));
+  const checkpoints = runtime.timers.every(checkpointPeriodMs, () => checkpointWriter?.keep(loader.prefix));
   const beganMs = runtime.clock.monotonicMs();
   let end: LoadEnd;
   try {
@@ -118,14 +118,14 @@ async function run(
   skips.close();
   if (loader.repeatedKeys.notice !== undefined) note(loader.repeatedKeys.notice);
   if (expired > 0) note(`${counted(expired, 'record')} had expired already, so nothing is found under those keys`);
-  if (end.type === 'complete') await keeper?.remove();
-  else await keeper?.keepLast(loader.prefix);
+  if (end.type === 'complete') await checkpointWriter?.remove();
+  else await checkpointWriter?.keepLast(loader.prefix);
   return report(context, end, {
     input,
     loader,
     recordsBefore: start.records,
     seconds: (runtime.clock.monotonicMs() - beganMs) / 1_000,
-    isResumable: keeper?.works === true,
+    isResumable: checkpointWriter?.works === true,
   });
 }
 

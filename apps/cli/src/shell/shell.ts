@@ -25,14 +25,14 @@ const iterableHint = '[items that a loop reads, such as: for await (const item o
 /** `shell`: Node's REPL with `db` and the operators. It takes the process's own streams, since the REPL moves the cursor. */
 export const shell: Command<object> = async (context) => {
   const scope = await openScope(context);
-  const keeper = keepProcessAlive(context.runtime.timers);
+  const keepAlive = keepProcessAlive(context.runtime.timers);
   try {
     if (context.terminal.isInputTty) return await converse(context, scope);
     return await withText(context, { file: '-' }, (text) =>
       untilAborted(runScript(context, scope, text), context.interrupt),
     );
   } finally {
-    keeper.cancel();
+    keepAlive.cancel();
     await scope.db.close();
     await context.terminal.flush();
     setTimeout(() => process.exit(), exitGraceMs).unref();

@@ -485,9 +485,9 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       };
       expect(ids).toHaveLength(3);
       for (const id of ids) {
-        for (const keeper of ids.filter((other) => other !== id)) {
-          await until(async () => (await firstSampleOf(keeper, id)) !== undefined);
-          expect(await firstSampleOf(keeper, id)).toEqual(await firstSampleOf(id, 0));
+        for (const source of ids.filter((other) => other !== id)) {
+          await until(async () => (await firstSampleOf(source, id)) !== undefined);
+          expect(await firstSampleOf(source, id)).toEqual(await firstSampleOf(id, 0));
         }
       }
     },

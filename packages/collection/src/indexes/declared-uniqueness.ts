@@ -6,19 +6,19 @@ import { invalid, shown } from '../call-options.ts';
 import type { Uniqueness } from '../entries/collection-home.ts';
 import type { IndexDeclarations } from './declared-indexes.ts';
 import { definitionIn, isSameDefinition, optionsText } from './index-definition.ts';
-import type { IndexKeeper } from './index-keeper.ts';
+import type { IndexMaintainer } from './index-maintainer.ts';
 
 /** Checks that the unique indexes which one handle declares are enforced. */
 export class DeclaredUniqueness implements Uniqueness {
   readonly #collection: string;
-  readonly #keeper: IndexKeeper;
+  readonly #maintainer: IndexMaintainer;
   readonly #declared: readonly { readonly name: string; readonly definition: ReturnType<typeof definitionIn> }[];
   /** The stored indexes that have last passed the check. */
   #passed: readonly StoredIndex[] | undefined;
 
-  constructor(collection: string, declarations: IndexDeclarations, keeper: IndexKeeper) {
+  constructor(collection: string, declarations: IndexDeclarations, maintainer: IndexMaintainer) {
     this.#collection = collection;
-    this.#keeper = keeper;
+    this.#maintainer = maintainer;
     this.#declared = Object.entries(declarations)
       .filter(([, { unique }]) => unique)
       .map(([name, declaration]) => ({ name, definition: definitionIn(declaration) }));
@@ -26,7 +26,7 @@ export class DeclaredUniqueness implements Uniqueness {
 
   /** Whether the catalog, as the client has last read it, has all of them ready. */
   get isEnforced(): boolean {
-    const stored = this.#keeper.storedIndexesOf(this.#collection);
+    const stored = this.#maintainer.storedIndexesOf(this.#collection);
     if (stored !== this.#passed && this.#refusalFor(stored) === undefined) this.#passed = stored;
     return stored === this.#passed;
   }
@@ -34,7 +34,7 @@ export class DeclaredUniqueness implements Uniqueness {
   /** @throws {TransactionError} with code `invalidArgument` for a missing index, and `unavailable` for one that is being built. */
   async check(time: CallTime): Promise<void> {
     if (this.isEnforced) return;
-    const refusal = this.#refusalFor((await this.#keeper.readCatalog(this.#collection, time)).indexes);
+    const refusal = this.#refusalFor((await this.#maintainer.readCatalog(this.#collection, time)).indexes);
     if (refusal !== undefined) throw refusal;
   }
 

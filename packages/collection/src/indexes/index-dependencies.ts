@@ -1,6 +1,6 @@
 import type { CallTime, ClientDependencies, ClientTransaction, FirstScan, PairReader } from '@flotilla/txn-client';
 import type { CollectionCallOptions as Options } from '../call-options.ts';
-import type { IndexKeeper } from './index-keeper.ts';
+import type { IndexMaintainer } from './index-maintainer.ts';
 
 /** What the work on indexes needs of a client. */
 export interface IndexDependencies extends ClientDependencies {
@@ -20,5 +20,5 @@ export interface IndexDependencies extends ClientDependencies {
   readonly transactWithoutSnapshot: IndexDependencies['transact'];
   /** A reader of a new snapshot, whose versions are kept while it is used. */
   readonly snapshotReader: (options: Options, first?: FirstScan) => Promise<PairReader>;
-  readonly indexes: IndexKeeper;
+  readonly indexes: IndexMaintainer;
 }

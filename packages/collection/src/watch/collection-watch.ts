@@ -114,8 +114,8 @@ export class CollectionWatch<Item> implements AsyncIterableIterator<Item> {
     const { hasEntriesAfterReset, initial, withPrevious } = this.#plan;
     // Some waits of a watch have no timer, and the socket of a shared directory keeps no process alive.
     if (!signal.aborted) {
-      const keeper = keepProcessAlive(this.#deps.runtime.timers);
-      onceAborted(signal, () => keeper.cancel());
+      const keepAlive = keepProcessAlive(this.#deps.runtime.timers);
+      onceAborted(signal, () => keepAlive.cancel());
     }
     try {
       let now = await begun;

@@ -32,8 +32,8 @@ export async function askCopies(
   living: readonly number[],
   call: HistoryCall,
 ): Promise<Samples> {
-  const keepers = storesAfter(request.copyOf, living).slice(0, mostAsked);
-  const outcomes = await Promise.all(keepers.map((keeper) => askHistory(access, keeper, request, call)));
+  const sources = storesAfter(request.copyOf, living).slice(0, mostAsked);
+  const outcomes = await Promise.all(sources.map((source) => askHistory(access, source, request, call)));
   const copies = outcomes.flatMap((outcome) => {
     return outcome.type === 'answered' && outcome.response.copyOf === request.copyOf ? [outcome.response] : [];
   });

@@ -63,12 +63,12 @@ export class HeatMemory {
       living.push(storeId);
       for (const sample of outcome.response.heat) this.#keep(storeId, sample);
     };
-    const askKeepers = async (copyOf: number): Promise<void> => {
+    const askForCopies = async (copyOf: number): Promise<void> => {
       const { heat } = await askCopies(this.#access, { ...requestOf(copyOf), copyOf }, living, call);
       for (const sample of heat) this.#keep(copyOf, sample);
     };
     await Promise.all(storeIds.map(ask));
-    await Promise.all(storeIds.filter((storeId) => !living.includes(storeId)).map(askKeepers));
+    await Promise.all(storeIds.filter((storeId) => !living.includes(storeId)).map(askForCopies));
     for (const atMs of this.#minutes.keys()) if (atMs <= nowMs - heatKeptMs) this.#minutes.delete(atMs);
   }
 

@@ -2,7 +2,7 @@ import { assert, type CloseOptions, onceAborted, untilAborted } from '@flotilla/
 import type { ScopeOptions } from '../call-scope.ts';
 import { optionCheck, ValidationError } from '../coordination-error.ts';
 import { HeldLock } from './held-lock.ts';
-import { HoldKeeper } from './hold-keeper.ts';
+import { HoldTracker } from './hold-tracker.ts';
 import type { PlaceKind } from './line-layout.ts';
 import { type LineOptions, lineName } from './line-options.ts';
 import type { Lock, ReentrantLock } from './lock.ts';
@@ -44,12 +44,12 @@ const checkOptionsOf = {
  */
 export class DistributedLock implements AsyncDisposable {
   readonly #options: DistributedLockOptions;
-  readonly #keeper: HoldKeeper;
+  readonly #tracker: HoldTracker;
   readonly #owned = new Map<string, Promise<OwnedLock>>();
 
   constructor(options: DistributedLockOptions) {
     this.#options = options;
-    this.#keeper = new HoldKeeper('the locks were', options);
+    this.#tracker = new HoldTracker('the locks were', options);
   }
 
   /**
@@ -117,7 +117,7 @@ export class DistributedLock implements AsyncDisposable {
     if (this.#options.enableReentrant === false) throw new ValidationError('re-entrant locks are switched off');
     if (owner === undefined || owner === '') throw new ValidationError('owner must be given, and not empty');
     const what = `the lock ${JSON.stringify(key)}`;
-    using scope = this.#keeper.scope(`acquiring ${what}`, options);
+    using scope = this.#tracker.scope(`acquiring ${what}`, options);
     const ownership = JSON.stringify([key, owner]);
     const inner = { ...options, signal: scope.signal };
     for (;;) {
@@ -141,7 +141,7 @@ export class DistributedLock implements AsyncDisposable {
     checkOptionsOf.acquireAll(options);
     const sorted = [...new Set(keys)].sort();
     if (sorted.length === 0) throw new ValidationError('keys must not be empty');
-    using scope = this.#keeper.scope('acquiring locks', options);
+    using scope = this.#tracker.scope('acquiring locks', options);
     const locks: Lock[] = [];
     try {
       for (const key of sorted) {
@@ -156,7 +156,7 @@ export class DistributedLock implements AsyncDisposable {
 
   /** Ends all waits with a `ClosedError` and releases all locks that were acquired here; idempotent. */
   close(options?: CloseOptions): Promise<void> {
-    return this.#keeper.close(options);
+    return this.#tracker.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -192,6 +192,6 @@ export class DistributedLock implements AsyncDisposable {
     const name = lineName(this.#options.keyPrefix ?? '/locks', key);
     const place = { name, kind, value: Buffer.from(owner) };
     const wanted = { ...bounds, what: `the lock ${JSON.stringify(key)}`, place, onlyIfFree };
-    return this.#keeper.acquire(wanted, (hold) => new HeldLock(key, hold));
+    return this.#tracker.acquire(wanted, (hold) => new HeldLock(key, hold));
   }
 }

@@ -4,7 +4,7 @@ import type { ScopeOptions } from '../call-scope.ts';
 import { optionCheck, ValidationError } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { awaitChange, eventsOf } from './await-change.ts';
-import { HoldKeeper } from './hold-keeper.ts';
+import { HoldTracker } from './hold-tracker.ts';
 import { leadRepeatedly } from './lead-repeatedly.ts';
 import { rivalsOf } from './line-layout.ts';
 import { type LineOptions, lineName } from './line-options.ts';
@@ -87,12 +87,12 @@ export class Election implements AsyncDisposable {
   readonly election: string;
   readonly #options: LineOptions;
   readonly #name: string;
-  readonly #keeper: HoldKeeper;
+  readonly #tracker: HoldTracker;
 
   constructor(election: string, options: LineOptions) {
     this.election = election;
     this.#options = options;
-    this.#keeper = new HoldKeeper('the election was', options);
+    this.#tracker = new HoldTracker('the election was', options);
     this.#name = lineName(options.keyPrefix ?? '/elections', election);
   }
 
@@ -101,7 +101,7 @@ export class Election implements AsyncDisposable {
     checkOptionsOf.campaign(options);
     const what = `the leadership of ${JSON.stringify(this.election)}`;
     const place = { name: this.#name, kind: 'exclusive', value: Buffer.from(value) } as const;
-    const leadership = await this.#keeper.acquire({ ...options, what, place }, (hold) => {
+    const leadership = await this.#tracker.acquire({ ...options, what, place }, (hold) => {
       return new Leadership(this.election, hold);
     });
     assert(leadership !== undefined, 'a wait ends with the leadership or with an error');
@@ -126,7 +126,7 @@ export class Election implements AsyncDisposable {
     const { value = '', ttlMs, signal, onError = log } = options;
     if (typeof lead !== 'function') throw new ValidationError(`run takes a function, not ${typeof lead}`);
     if (typeof onError !== 'function') throw new ValidationError(`onError must be a function, not ${typeof onError}`);
-    using scope = this.#keeper.scope('running for leader', { signal });
+    using scope = this.#tracker.scope('running for leader', { signal });
     const campaign = (): Promise<Leadership> => this.campaign(value, { ttlMs, signal });
     await leadRepeatedly({ runtime, campaign, lead, onError, stop: scope.signal });
   }
@@ -134,7 +134,7 @@ export class Election implements AsyncDisposable {
   /** The current leader; `undefined` when there is none. */
   async leader(options: ScopeOptions = {}): Promise<Leader | undefined> {
     checkOptionsOf.leader(options);
-    using scope = this.#keeper.scope('reading a leader', options);
+    using scope = this.#tracker.scope('reading a leader', options);
     const { first } = await this.#look(scope.signal);
     return first === undefined ? undefined : leaderOf(first);
   }
@@ -147,7 +147,7 @@ export class Election implements AsyncDisposable {
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<Leader | undefined, void> {
     checkOptionsOf.observe(options);
-    using scope = this.#keeper.scope('observing an election', options);
+    using scope = this.#tracker.scope('observing an election', options);
     const { signal } = scope;
     for (let isVacant = false; ;) {
       const { first, revision } = await this.#look(signal);
@@ -167,7 +167,7 @@ export class Election implements AsyncDisposable {
 
   /** Ends campaigns and observers with a `ClosedError` and resigns what was won here; idempotent. */
   close(options?: CloseOptions): Promise<void> {
-    return this.#keeper.close(options);
+    return this.#tracker.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -6,7 +6,7 @@ import { optionCheck, ValidationError } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { SessionLostError } from '../session/session.ts';
 import { awaitChange } from './await-change.ts';
-import { HoldKeeper } from './hold-keeper.ts';
+import { HoldTracker } from './hold-tracker.ts';
 import { leaseKeysOf } from './line-layout.ts';
 import { type LineOptions, lineName } from './line-options.ts';
 import { SessionHold, type SessionHoldOptions } from './session-hold.ts';
@@ -50,7 +50,7 @@ export class Semaphore implements AsyncDisposable {
   readonly permits: number;
   readonly #options: LineOptions;
   readonly #name: string;
-  readonly #keeper: HoldKeeper;
+  readonly #tracker: HoldTracker;
 
   /** @param permits At least 1. @throws {ValidationError} for another number. */
   constructor(semaphore: string, permits: number, options: LineOptions) {
@@ -60,7 +60,7 @@ export class Semaphore implements AsyncDisposable {
     this.semaphore = semaphore;
     this.permits = permits;
     this.#options = options;
-    this.#keeper = new HoldKeeper('the semaphore was', options);
+    this.#tracker = new HoldTracker('the semaphore was', options);
     this.#name = lineName(options.keyPrefix ?? '/semaphores', semaphore);
   }
 
@@ -81,13 +81,13 @@ export class Semaphore implements AsyncDisposable {
   /** How many permits are held now. */
   async held(options: ScopeOptions = {}): Promise<number> {
     checkOptionsOf.held(options);
-    using scope = this.#keeper.scope('counting permits', options);
+    using scope = this.#tracker.scope('counting permits', options);
     return (await this.#count(scope.signal)).count;
   }
 
   /** Ends waits with a `ClosedError` and releases the permits that were acquired here; idempotent. */
   close(options?: CloseOptions): Promise<void> {
-    return this.#keeper.close(options);
+    return this.#tracker.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -101,7 +101,7 @@ export class Semaphore implements AsyncDisposable {
     const what = `a permit of ${JSON.stringify(this.semaphore)}`;
     const enter = (turn: Turn): Promise<HeldKey | undefined> => this.#enter(turn, value);
     const make = (hold: SessionHoldOptions): Permit => new Permit(this.semaphore, hold);
-    return this.#keeper.acquire({ ...bounds, what, place, onlyIfFree, enter }, make);
+    return this.#tracker.acquire({ ...bounds, what, place, onlyIfFree, enter }, make);
   }
 
   /**

@@ -11,7 +11,7 @@ import { poll, retryPolicies } from '@flotilla/runtime';
 import { AccountsFollowers } from './accounts-subscription.ts';
 import { runCommand } from './command-run.ts';
 import { freesSpace } from './frees-space.ts';
-import { ImageKeeper } from './image-keeper.ts';
+import { ImageWriter } from './image-writer.ts';
 import type { LeaseNotes } from './inherited-leases.ts';
 import { LargeAnswer } from './large-answer.ts';
 import type { Lease } from './lease-table.ts';
@@ -63,7 +63,7 @@ class CoordinationMachine implements RegionMachine {
   readonly #largeAnswers = new Set<LargeAnswer>();
   readonly #accountsFollowers = new AccountsFollowers(() => this.#store.accounts);
   #store: MvccStore;
-  #images: ImageKeeper | undefined;
+  #images: ImageWriter | undefined;
   /** Those who wait until the database has what was applied; `undefined` while it has. */
   #awaitingWrite: (() => void)[] | undefined;
   /** The entry whose calls are being applied, and how many of them were. */
@@ -117,7 +117,7 @@ class CoordinationMachine implements RegionMachine {
     this.#onLoad?.(loading);
     const { store, reach } = await loading;
     const whenWritten = (): Promise<void> => this.#whenWritten();
-    this.#images = cache && new ImageKeeper({ store, cache, turns: this.#turns, imageAfterBytes, whenWritten }, reach);
+    this.#images = cache && new ImageWriter({ store, cache, turns: this.#turns, imageAfterBytes, whenWritten }, reach);
     store.leases.observer = this.#lessor;
     this.#lessor.follow(undefined);
     this.#store = store;

@@ -2,7 +2,7 @@ import { authpb, coordinationpb, mvccpb } from '@flotilla/protocol';
 import type { MachineReader, RegionMachineHost } from '@flotilla/raftstore';
 import { assert } from '@flotilla/runtime';
 import { Accounts, textOfName } from './accounts.ts';
-import type { ImageReach } from './image-keeper.ts';
+import type { ImageReach } from './image-writer.ts';
 import { readImage, revisionOfImage } from './index-image.ts';
 import { KeyHistory, KeyIndex, type KeyText, textOf, type Version, versionOf } from './key-index.ts';
 import { LeaseTable } from './lease-table.ts';

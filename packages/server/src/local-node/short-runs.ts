@@ -58,13 +58,13 @@ export class ShortRuns {
   }
 
   async #catchUp(duties: readonly Duty[], signal: AbortSignal | undefined): Promise<void> {
-    const keeper = keepProcessAlive(this.#runtime.timers);
+    const keepAlive = keepProcessAlive(this.#runtime.timers);
     for (const duty of duties) {
       if (signal?.aborted === true) break;
       using deadline = new Deadline(this.#runtime, { timeoutMs: dutyMs, signal });
       // A duty that fails is still due in the next run.
       await untilAborted(duty(deadline.signal), deadline.signal).catch(() => {});
     }
-    keeper.cancel();
+    keepAlive.cancel();
   }
 }

@@ -105,13 +105,13 @@ export class HolderClient {
   async #run<Result>(limits: CallOptions, work: (time: CallTime) => Promise<Result>): Promise<Result> {
     const time = new CallTime({ config: defaultTransactionConfig, runtime: this.#runtime }, limits);
     // The socket of a shared directory keeps no process alive.
-    const keeper = keepProcessAlive(this.#runtime.timers);
+    const keepAlive = keepProcessAlive(this.#runtime.timers);
     try {
       return await work(time);
     } catch (error) {
       throw time.explain(error);
     } finally {
-      keeper.cancel();
+      keepAlive.cancel();
     }
   }
 }

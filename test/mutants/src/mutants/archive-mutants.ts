@@ -177,6 +177,6 @@ export const archiveMutants: readonly Mutant[] = [
     id: 'archive-lost-at-merge',
     description: 'no node writes the archive after the region with its record has been merged into its neighbour',
     profile,
-    edits: [{ module: 'archive/archive-keeper', find: 'Ledger.isBeingMerged(store)', replace: 'false' }],
+    edits: [{ module: 'archive/archive-supervisor', find: 'Ledger.isBeingMerged(store)', replace: 'false' }],
   },
 ];

@@ -92,7 +92,7 @@ class ArchivedBank implements SimulationExtension {
       await cluster.run(this.#rawLedger.write(this.#rawClient, random), limitMs);
     const order = flotillapb.StartArchiveRequest.create({ url: this.#archive.target.url, keepMs: this.#keepMs });
     await cluster.run(
-      this.#archive.order('start', (keeper) => keeper.startArchive(order)),
+      this.#archive.order('start', (supervisor) => supervisor.startArchive(order)),
       limitMs,
     );
     await this.#flush();
@@ -135,7 +135,7 @@ class ArchivedBank implements SimulationExtension {
     await this.#flush();
     const endMs = this.#nowMs;
     await cluster.run(
-      this.#archive.order('stop', (keeper) => keeper.stopArchive()),
+      this.#archive.order('stop', (supervisor) => supervisor.stopArchive()),
       limitMs,
     );
     await cluster.run(
@@ -154,7 +154,7 @@ class ArchivedBank implements SimulationExtension {
   async #flush(): Promise<void> {
     const askedMs = this.#nowMs;
     await this.#cluster.run(
-      this.#archive.order('complete', (keeper) => keeper.flushArchive()),
+      this.#archive.order('complete', (supervisor) => supervisor.flushArchive()),
       limitMs,
     );
     this.#flushes.push({ askedMs, doneMs: this.#nowMs });

@@ -3,7 +3,7 @@ import { ViolationError } from '../violation-error.ts';
 import { recordKey, type SimulatedArchive } from './simulated-archive.ts';
 
 const neighbourKey = Buffer.concat([recordKey, Buffer.from('~')]);
-/** A merged region ends only after a sync. This one takes longer than a keeper waits before it looks at a change of regions. */
+/** A merged region ends only after a sync. This one takes longer than a supervisor waits before it looks at a change of regions. */
 const syncMs = 200;
 const limitMs = 30_000;
 

@@ -1,5 +1,5 @@
 import { type ArchiveAccess, ArchiveKey, type ArchiveLimits, ArchiveWriter, MemoryTarget } from '@flotilla/archive';
-import { ArchiveKeeper } from '@flotilla/archive/keeper';
+import { ArchiveSupervisor } from '@flotilla/archive/supervisor';
 import type { flotillapb } from '@flotilla/protocol';
 import type { RaftStore } from '@flotilla/raftstore';
 import { mayLead } from '@flotilla/region';
@@ -20,7 +20,7 @@ export const recordKey = Buffer.from('b archive');
 const orderLimitMs = 60_000;
 const requestTimeoutMs = 10_000;
 
-/** A target in memory, and on each node of a cluster the keeper that a storage node has. */
+/** A target in memory, and on each node of a cluster the supervisor that a storage node has. */
 export class SimulatedArchive {
   readonly target = new MemoryTarget();
   readonly access: ArchiveAccess;
@@ -29,12 +29,12 @@ export class SimulatedArchive {
   calls = 0;
   /** By store id. */
   readonly cuts = new Map<number, Cut>();
-  /** The stores to which keepers have tried to hand the archive. */
+  /** The stores to which supervisors have tried to hand the archive. */
   readonly handovers: number[] = [];
   readonly #cluster: TestCluster;
   readonly #random: Random;
   readonly #limits: Partial<ArchiveLimits>;
-  readonly #keepers = new Map<TestNode, { readonly store: RaftStore; readonly keeper: ArchiveKeeper }>();
+  readonly #supervisors = new Map<TestNode, { readonly store: RaftStore; readonly supervisor: ArchiveSupervisor }>();
   readonly #look: TimerHandle;
 
   /** The limits and the key are drawn, unless there are `limits`. */
@@ -64,7 +64,9 @@ export class SimulatedArchive {
 
   /** That of the node whose turn it is. */
   get status(): flotillapb.ArchiveStatus | undefined {
-    return [...this.#keepers.values()].map(({ keeper }) => keeper.status()).find((status) => status !== undefined);
+    return [...this.#supervisors.values()]
+      .map(({ supervisor }) => supervisor.status())
+      .find((status) => status !== undefined);
   }
 
   /** The stores that could lead the region with the archive's record. */
@@ -73,13 +75,16 @@ export class SimulatedArchive {
     return peers.filter(mayLead).map(({ storeId }) => storeId);
   }
 
-  /** Asks one keeper after the other, until the one whose turn it is has done it. */
-  async order(what: string, call: (keeper: ArchiveKeeper) => Promise<flotillapb.ArchiveResponse>): Promise<void> {
+  /** Asks one supervisor after the other, until the one whose turn it is has done it. */
+  async order(
+    what: string,
+    call: (supervisor: ArchiveSupervisor) => Promise<flotillapb.ArchiveResponse>,
+  ): Promise<void> {
     const { clock, world } = this.#cluster;
     let problem = 'no node writes it';
     for (const endMs = world.nowMs + orderLimitMs; world.nowMs < endMs; await clock.timers.sleep(200)) {
-      for (const { keeper } of [...this.#keepers.values()]) {
-        const answer = await call(keeper);
+      for (const { supervisor } of [...this.#supervisors.values()]) {
+        const answer = await call(supervisor);
         if (answer.regionError !== undefined) continue;
         if (answer.errorCode === '') return;
         problem = answer.error;
@@ -92,7 +97,7 @@ export class SimulatedArchive {
   async close(): Promise<void> {
     this.#look.cancel();
     this.cuts.clear();
-    await Promise.all([...this.#keepers.values()].map(({ keeper }) => keeper.close()));
+    await Promise.all([...this.#supervisors.values()].map(({ supervisor }) => supervisor.close()));
     this.target.around = async (_, effect) => effect();
   }
 
@@ -111,22 +116,22 @@ export class SimulatedArchive {
   }
 
   #followStores(): void {
-    for (const [node, { keeper, store }] of this.#keepers) {
+    for (const [node, { supervisor, store }] of this.#supervisors) {
       if (node.store === store) continue;
-      void keeper.close();
-      this.#keepers.delete(node);
+      void supervisor.close();
+      this.#supervisors.delete(node);
     }
     for (const node of this.#cluster.nodes) {
       const { store } = node;
-      if (store === undefined || this.#keepers.has(node)) continue;
-      this.#keepers.set(node, { store, keeper: this.#keeperOf(node, store) });
+      if (store === undefined || this.#supervisors.has(node)) continue;
+      this.#supervisors.set(node, { store, supervisor: this.#supervisorOf(node, store) });
     }
   }
 
-  #keeperOf({ name, runtime }: TestNode, store: RaftStore): ArchiveKeeper {
+  #supervisorOf({ name, runtime }: TestNode, store: RaftStore): ArchiveSupervisor {
     const reach = () => this.#cluster.transactionClientOptions(name, { runtime });
     const [access, limits] = [{ ...this.access, target: this.#targetOf(store.storeId) }, this.#limits];
-    return new ArchiveKeeper({
+    return new ArchiveSupervisor({
       store: this.#watched(store),
       runtime,
       schedulerClient: reach().schedulerClient,
@@ -139,15 +144,15 @@ export class SimulatedArchive {
         ...{ environment: {}, warn() {}, limits, access },
       }),
       askToProbe: async (storeId, request, signal) => {
-        const asked = [...this.#keepers.values()].find((other) => other.store.storeId === storeId);
-        const answering = asked?.keeper.probeArchive(request);
+        const asked = [...this.#supervisors.values()].find((other) => other.store.storeId === storeId);
+        const answering = asked?.supervisor.probeArchive(request);
         const answer = answering && (await untilAborted(answering, signal).catch(() => undefined));
         return answer?.errorCode === '';
       },
     });
   }
 
-  /** The store, with its keeper's transfers of leadership noted. */
+  /** The store, with its supervisor's transfers of leadership noted. */
   #watched(store: RaftStore): RaftStore {
     const execute: RaftStore['execute'] = (request) => {
       const heir = request.adminRequest?.transferLeader?.peer;

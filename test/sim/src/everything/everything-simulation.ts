@@ -182,8 +182,8 @@ class EverythingUsers implements SimulationExtension {
   async #startArchive(): Promise<void> {
     const archive = new SimulatedArchive(this.#cluster);
     const order = flotillapb.StartArchiveRequest.create({ url: archive.target.url, keepMs: 86_400_000 });
-    await archive.order('start', (keeper) => keeper.startArchive(order));
-    await archive.order('complete', (keeper) => keeper.flushArchive());
+    await archive.order('start', (supervisor) => supervisor.startArchive(order));
+    await archive.order('complete', (supervisor) => supervisor.flushArchive());
     this.#archive = archive;
   }
 
@@ -192,11 +192,11 @@ class EverythingUsers implements SimulationExtension {
     const cluster = this.#cluster;
     const flushedMs = cluster.world.nowMs;
     await cluster.run(
-      archive.order('complete', (keeper) => keeper.flushArchive()),
+      archive.order('complete', (supervisor) => supervisor.flushArchive()),
       limitMs,
     );
     await cluster.run(
-      archive.order('stop', (keeper) => keeper.stopArchive()),
+      archive.order('stop', (supervisor) => supervisor.stopArchive()),
       limitMs,
     );
     await cluster.run(archive.close(), limitMs);

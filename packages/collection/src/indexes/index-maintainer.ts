@@ -53,7 +53,7 @@ const maxLeaderBytes = 256 * 1024;
  * Adds the rows of indexes to the transactions of one client. The client takes a collection to have no indexes until a store refuses a
  * write, and then keeps those that it has read until a store refuses again. So no write asks for the indexes first.
  */
-export class IndexKeeper implements IndexUpkeep {
+export class IndexMaintainer implements IndexUpkeep {
   /** For the client's lookups, by collection and name. */
   readonly knownIndexes = new Map<string, KnownIndex>();
   readonly #deps: () => ClientDependencies;

@@ -24,7 +24,7 @@ export interface Wanted extends ScopeOptions {
 const checkCloseOptions = closeOptionCheck('close');
 
 /** Tracks the holds that were acquired through one object. Closing it releases all of them and ends all waits. */
-export class HoldKeeper implements AsyncDisposable {
+export class HoldTracker implements AsyncDisposable {
   readonly options: LineOptions;
   readonly #what: string;
   readonly #closed = new AbortController();
@@ -38,7 +38,7 @@ export class HoldKeeper implements AsyncDisposable {
     this.options = options;
   }
 
-  /** A scope for a call, which also ends when the keeper is closed. */
+  /** A scope for a call, which also ends when the tracker is closed. */
   scope(action: string, options: ScopeOptions): Deadline {
     return callScope(this.options.runtime, action, options, [this.#closed.signal]);
   }

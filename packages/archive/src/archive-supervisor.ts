@@ -1,4 +1,4 @@
-// The store that leads the region with the record of the archive is the cluster's writer. Every node has a keeper, which starts a writer
+// The store that leads the region with the record of the archive is the cluster's writer. Every node has a supervisor, which starts a writer
 // when its store begins to lead there, and serves the calls that start and stop the archive. The writer's code is loaded only then.
 import { isDeepStrictEqual } from 'node:util';
 import { errorpb, flotillapb } from '@flotilla/protocol';
@@ -14,8 +14,8 @@ import { directoryIdOf } from './directory-id.ts';
 import type { ArchiveWriter, ArchiveWriterOptions, WriterSurroundings } from './write/archive-writer.ts';
 import { Ledger, type LedgerStore } from './write/ledger.ts';
 
-/** The dependencies of a keeper. */
-export interface ArchiveKeeperOptions extends Pick<HandoverOptions, 'askToProbe'> {
+/** The dependencies of a supervisor. */
+export interface ArchiveSupervisorOptions extends Pick<HandoverOptions, 'askToProbe'> {
   readonly store: LedgerStore & Pick<RaftStore, 'storeId' | 'leadershipChanges' | 'regionChanges'>;
   readonly runtime: Runtime;
   readonly schedulerClient: Pick<SchedulerClient, 'getAllStores'>;
@@ -38,10 +38,10 @@ const startTimeoutMs = 12_000;
 const patienceMs = 5_000;
 
 /** Runs the writer of a cluster's archive on one node, whenever it is that node's turn. */
-export class ArchiveKeeper {
+export class ArchiveSupervisor {
   /** What the latest `finish` has left undone, unless another node will make up for it. */
   shortfall: BackupError | undefined;
-  readonly #options: ArchiveKeeperOptions;
+  readonly #options: ArchiveSupervisorOptions;
   /** Whatever starts or ends a writer takes its turn here. */
   readonly #turns = new Semaphore(1);
   /** A call may outlast its caller's attempt. The next attempt joins it. */
@@ -54,7 +54,7 @@ export class ArchiveKeeper {
   #writer: ArchiveWriter | undefined;
   #timer: TimerHandle | undefined;
 
-  constructor(options: ArchiveKeeperOptions) {
+  constructor(options: ArchiveSupervisorOptions) {
     const { leadershipChanges, regionChanges } = options.store;
     this.#options = options;
     this.#directoryId = directoryIdOf(options.dataDirectory);

@@ -3,12 +3,12 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { CallTime, maxReadsUnderWay, resolveTransactionConfig, WriteBuffer } from '@flotilla/txn-client';
 import { entryValue } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
-import { IndexKeeper } from '../src/indexes/index-keeper.ts';
+import { IndexMaintainer } from '../src/indexes/index-maintainer.ts';
 
 test("a program's reader without getPairs gets a bounded number of reads at once, each with a time of its own", async () => {
-  const keeper = new IndexKeeper(() => expect.fail('the keeper needs no client'));
+  const maintainer = new IndexMaintainer(() => expect.fail('the maintainer needs no client'));
   const index = { id: '1', name: 'email', on: ['email'], unique: true, isReady: true, keys: 'text' } as const;
-  keeper.note('users', { generation: '1', indexes: [index], dropped: [], failures: [] });
+  maintainer.note('users', { generation: '1', indexes: [index], dropped: [], failures: [] });
   const config = resolveTransactionConfig({});
   const writes = new WriteBuffer(config);
   for (let email = 0; email < 300; email += 1) {
@@ -25,6 +25,6 @@ test("a program's reader without getPairs gets a bounded number of reads at once
   };
   const basis = { reader: { getPair }, presumptions: undefined, hasPresumedRows: false };
   const runtime = createSystemRuntime({ logger: silentLogger });
-  await keeper.addRows(writes, () => basis, new CallTime({ config, runtime }));
+  await maintainer.addRows(writes, () => basis, new CallTime({ config, runtime }));
   expect([writes.size, times.size, most]).toEqual([600, 600, maxReadsUnderWay]);
 });

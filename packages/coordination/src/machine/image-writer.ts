@@ -11,7 +11,7 @@ export interface ImageReach {
 }
 
 /** The store whose index is imaged, and where the image goes. */
-export interface ImageKeeperOptions {
+export interface ImageWriterOptions {
   readonly store: MvccStore;
   readonly cache: MachineCache;
   readonly turns: Turns;
@@ -26,14 +26,14 @@ const sparedBytesPerChange = 256;
 const pauseMsPerChange = 0.1;
 
 /** Keeps an image of the index in the replica's cache, new enough that a load has few records left to read. */
-export class ImageKeeper {
-  readonly #options: ImageKeeperOptions;
+export class ImageWriter {
+  readonly #options: ImageWriterOptions;
   #reach: ImageReach;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   #isWriting = false;
   #isClosed = false;
 
-  constructor(options: ImageKeeperOptions, reach: ImageReach) {
+  constructor(options: ImageWriterOptions, reach: ImageReach) {
     this.#options = options;
     this.#reach = reach;
   }

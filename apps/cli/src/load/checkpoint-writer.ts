@@ -3,7 +3,7 @@ import { type LoadTarget, removeCheckpoint, writeCheckpoint } from './checkpoint
 import type { PrefixFingerprint } from './prefix-fingerprint.ts';
 
 /** Keeps the checkpoint of one file up to date, one write at a time. */
-export class CheckpointKeeper {
+export class CheckpointWriter {
   readonly #path: string;
   readonly #target: LoadTarget;
   readonly #fingerprint: PrefixFingerprint;
