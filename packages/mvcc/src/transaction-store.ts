@@ -573,7 +573,7 @@ export class TransactionStore {
 }
 
 /**
- * A conflict is a commit or rollback that has been applied, and is never taken back. After a wrong presumption the client reads, and
+ * A conflict is a commit or rollback that has been applied, and is never taken back. After a failed precondition the client reads, and
  * giving way is never wrong.
  */
 function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {

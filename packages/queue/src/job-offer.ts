@@ -1,4 +1,4 @@
-// An idle worker that hears of a single new job takes it without a read. Its round presumes that the job's record is as the watch has
+// An idle worker that hears of a single new job takes it without a read. Its round assumes that the job's record is as the watch has
 // brought it, and that the worker has no lease; the commit checks both. The job's commit timestamp is that round's "now".
 import { parseVersion } from '@flotilla/collection';
 import { type DueRecord, isSoundDue } from './job-bundles.ts';

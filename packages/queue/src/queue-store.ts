@@ -122,7 +122,7 @@ export class QueueStore<Value> implements QueueCollections {
     return Closing.of(this.#deps.runtime, options, Number.POSITIVE_INFINITY);
   }
 
-  /** Whether the stores check presumptions, as `editForOffer` needs. */
+  /** Whether the stores check preconditions, as `editForOffer` needs. */
   get takesOffers(): boolean {
     return this.#deps.leaderTimestamps.areOffered;
   }
@@ -136,8 +136,8 @@ export class QueueStore<Value> implements QueueCollections {
     const run = (tx: DatabaseTransaction<unknown>): Promise<Result> => {
       const edit = new QueueEdit(this, tx, offer.commit);
       const key = this.shape.storedKey(prefixOf.due + offer.record.place);
-      tx.presume(key, { key, value: storedValue(offer.text, undefined), commitTs: offer.commit });
-      tx.presume(this.shape.storedKey(leaseKey(edit)), undefined);
+      tx.addPrecondition(key, { key, value: storedValue(offer.text, undefined), commitTs: offer.commit });
+      tx.addPrecondition(this.shape.storedKey(leaseKey(edit)), undefined);
       return steps(edit);
     };
     return this.#deps.transactWithoutSnapshot(run, { attempts: 1 });

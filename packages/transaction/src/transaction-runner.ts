@@ -35,7 +35,7 @@ import {
   NearbyReader,
   NearbyReplicas,
   optionCheck,
-  PresumptionError,
+  PreconditionError,
   type ReadView,
   RegionRequests,
   resolveTransactionConfig,
@@ -121,7 +121,7 @@ const opening: CallKind = { line: 'others', isRequestsOnly: true };
 /** What a transaction knows of the call that runs it. */
 type Run = Pick<
   Beginning,
-  'attempt' | 'isRepeatable' | 'mayPresume' | 'claim' | 'timeOfRuns' | 'isOfProgram' | 'isOfLibrary'
+  'attempt' | 'isRepeatable' | 'mayAssume' | 'claim' | 'timeOfRuns' | 'isOfProgram' | 'isOfLibrary'
 >;
 
 const byHand: Run = { attempt: 1, isRepeatable: false };
@@ -261,13 +261,13 @@ export class TransactionRunner<Data> {
         let tx = skipsSnapshot ? this.#beginWithoutSnapshot(options, call) : undefined;
         if (tx === undefined) {
           const isRepeatable = attempt < attempts;
-          // A wrong presumption costs a run, and that happens once in a call.
-          const mayPresume = isRepeatable && !hadSnapshot && claim === undefined;
+          // A failed precondition costs a run, and that happens once in a call.
+          const mayAssume = isRepeatable && !hadSnapshot && claim === undefined;
           hadSnapshot = true;
           const run = {
             attempt,
             isRepeatable,
-            mayPresume,
+            mayAssume,
             claim,
             timeOfRuns: time,
             isOfProgram,
@@ -295,8 +295,8 @@ export class TransactionRunner<Data> {
           const isOurs = failure?.isLostRace === true && comesFrom(error, failure);
           if (isOurs && claim?.failure !== undefined) throw Object.assign(claim.failure, { attempts: attempt });
           if (!isOurs || attempt >= attempts) throw error;
-          // A wrong presumption is the only conflict that needs no other transaction.
-          if (attempt >= config.lockAheadAfter && !(failure instanceof PresumptionError))
+          // A failed precondition is the only conflict that needs no other transaction.
+          if (attempt >= config.lockAheadAfter && !(failure instanceof PreconditionError))
             claim = (claim ?? new Claim(age, this.deps, isOfProgram)).add(tx.usedKeys, runMs, failure.key);
           const lostAtMs = time.spentMs;
           const mayRun = await during('lock', this.#awaitRun(attempt, claim, time));

@@ -22,8 +22,8 @@ export interface OwnWrites {
   checkRoom(keys: number, bytes: number): void;
 }
 
-/** The states that a transaction presumes in the place of reading them. See `presumptions.ts`. */
-export interface PresumedStates {
+/** The states that a transaction assumes in the place of reading them. See `preconditions.ts`. */
+export interface AssumedStates {
   /**
    * `pair` is `undefined` for an absent key. A pair is known by its commit timestamp, and without one by its value, which is not empty.
    * `name` is the key's `keyText`, if the caller has that.
@@ -39,14 +39,14 @@ export interface CommitBasis {
     /** Where this is missing, `getPair` is called for each key. */
     getPairs?(keys: readonly Uint8Array[], timeOfPart: () => CallTime): Promise<(BytePair | undefined)[]>;
   };
-  /** Takes what is presumed in the place of a read; `undefined` where everything has to be read. */
-  readonly presumptions: PresumedStates | undefined;
+  /** Takes what is assumed in the place of a read; `undefined` where everything has to be read. */
+  readonly preconditions: AssumedStates | undefined;
   /** Whether the transaction may have found an entry that `foundEntry` lacks. */
   readonly mayHaveFound?: ((key: Uint8Array) => boolean) | undefined;
   /** An entry as the snapshot has it, if the transaction has read the entry and still has it. */
   readonly foundEntry?: ((key: Uint8Array) => BytePair | undefined) | undefined;
   /** @deprecated Always false. */
-  readonly hasPresumedRows: boolean;
+  readonly hasRowPreconditions: boolean;
 }
 
 /** What a commit needs to keep the indexes of collections true. */

@@ -26,7 +26,7 @@ export class CommitRows {
    */
   async failureOf(
     cause: unknown,
-    run: { readonly isPresuming: boolean; readonly isRepeatable: boolean },
+    run: { readonly restsOnPreconditions: boolean; readonly isRepeatable: boolean },
     time: CallTime,
   ): Promise<TransactionError | undefined> {
     try {
@@ -35,7 +35,7 @@ export class CommitRows {
       return time.explain(error);
     }
     // A new run leaves no rows of a dropped index behind.
-    const runsAgain = run.isPresuming || (this.schemaVersions !== undefined && run.isRepeatable);
+    const runsAgain = run.restsOnPreconditions || (this.schemaVersions !== undefined && run.isRepeatable);
     if (runsAgain || this.#refusals === maxRefusals)
       return new TransactionError('conflict', 'the indexes of a collection have changed');
     this.#refusals += 1;

@@ -23,7 +23,7 @@ export type ReadChecker = 'nobody' | 'leader' | 'client';
  *
  * | case                                       | after                          | because                                                    |
  * | ------------------------------------------ | ------------------------------ | ---------------------------------------------------------- |
- * | the writes rest on presumptions or nothing | the leader's timestamp         | a store that would ignore presumptions refuses that        |
+ * | the writes rest on preconditions or nothing | the leader's timestamp         | a store that would ignore preconditions refuses that        |
  * | the leader applies patches                 | the start                      | it fetches the commit timestamp once it has the keys       |
  * | a run under a claim checks its reads       | nothing                        | each push by a reader would repeat the check               |
  * | the leader checks the reads                | the start                      | it fetches the commit timestamp, or else only locks        |
@@ -43,7 +43,7 @@ export function commitWayOf(
   const isAsync = !isChecked && !hasPatches && areFew;
   const mayCommitAtOnce = checker !== 'client' && config.onePhaseCommit && requests === 1;
   const way = (after: CommitWay['after']): CommitWay => ({ isAsync, mayCommitAtOnce, after });
-  if (restsOn === 'presumptions' || restsOn === 'noSnapshot') return way('leaderTimestamp');
+  if (restsOn === 'preconditions' || restsOn === 'noSnapshot') return way('leaderTimestamp');
   if (hasPatches) return way('start');
   if (claim !== undefined && isChecked) return way('nothing');
   if (checker === 'leader') return way('start');

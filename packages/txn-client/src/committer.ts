@@ -10,7 +10,7 @@ import { liesIn } from './checked-reads.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { commitWayOf, type ReadChecker } from './commit-way.ts';
 import { PatchesLeftError } from './patches-left.ts';
-import { PresumptionError } from './presumptions.ts';
+import { PreconditionError } from './preconditions.ts';
 import {
   type CommitPlan,
   type LeftByConflict,
@@ -187,9 +187,9 @@ export class Committer {
    * with any other when it certainly was not committed.
    */
   async findOut(cause: unknown, time: CallTime, primary = this.#plan.primary): Promise<void> {
-    // A refused presumption may be the answer to a repetition, and tells a caller nothing.
+    // A refused precondition may be the answer to a repetition, and tells a caller nothing.
     const reason =
-      Error.isError(cause) && !(cause instanceof PresumptionError) ? ` (${textOfRepetitionFailure(cause)})` : '';
+      Error.isError(cause) && !(cause instanceof PreconditionError) ? ` (${textOfRepetitionFailure(cause)})` : '';
     let fate: TransactionFate;
     try {
       fate = await this.#askForFate(primary, time);
@@ -244,7 +244,7 @@ function asksForAnotherTry(error: unknown): boolean {
 
 /** Whether a failure is still the right answer for a transaction that was rolled back after it, as it would be without the lost answer. */
 function holdsOnceUndone(cause: unknown): boolean {
-  if (!(cause instanceof TransactionError) || cause instanceof PresumptionError || asksForAnotherTry(cause))
+  if (!(cause instanceof TransactionError) || cause instanceof PreconditionError || asksForAnotherTry(cause))
     return false;
   return !['lockTimeout', 'unavailable', 'outcomeUnknown'].includes(cause.code);
 }

@@ -6,7 +6,7 @@ import { clusterKeyOf } from '@flotilla/txn-format';
 import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
 import { HeartBeat } from './heart-beat.ts';
 import type { PatchBuffer } from './patch-buffer.ts';
-import type { Presumptions } from './presumptions.ts';
+import type { Preconditions } from './preconditions.ts';
 import type { CommitPlan, RoutableMutation } from './prewriter.ts';
 import { undo } from './undo.ts';
 import type { WriteBuffer } from './write-buffer.ts';
@@ -117,7 +117,7 @@ export class HeldLocks {
   /** Begins a prewrite, and returns its mutations in the order of their keys. Without a lock, the smallest key becomes the primary key. */
   beginPrewrite(
     schemaVersions: KeptSchemaVersions | undefined,
-    presumptions: Presumptions | undefined,
+    preconditions: Preconditions | undefined,
     patches: Patches | undefined,
   ): {
     primary: Uint8Array;
@@ -128,7 +128,7 @@ export class HeldLocks {
     const mutations = names.map(
       (name) =>
         this.#patchOf(name, patches) ??
-        this.#mutationOf(name, schemaVersions?.get(name), presumptions?.fieldOf(name), patches?.seenAt(name)),
+        this.#mutationOf(name, schemaVersions?.get(name), preconditions?.fieldOf(name), patches?.seenAt(name)),
     );
     const [first] = mutations;
     assert(first !== undefined, 'a commit has something to write', { start: this.#start });

@@ -21,12 +21,12 @@ export { CallTime } from './call-time.ts';
 export { Claim, type ClaimOutcome } from './claim.ts';
 export { claimIn, yieldToClaim } from './claim-wait.ts';
 export type {
+  AssumedStates,
   ClientDependencies,
   CommitBasis,
   IndexUpkeep,
   KeptSchemaVersions,
   OwnWrites,
-  PresumedStates,
 } from './client-dependencies.ts';
 export {
   defaultTransactionConfig,
@@ -55,7 +55,7 @@ export { noteBasisOfWrite } from './nearby/seen-answers.ts';
 export { getNearby, goesNearby, NearbyReader } from './nearby-reader.ts';
 export { optionCheck } from './option-check.ts';
 export type { KeyPatch } from './patched-key.ts';
-export { maxPresumedValueBytes, PresumptionError } from './presumptions.ts';
+export { maxPreconditionValueBytes, PreconditionError } from './preconditions.ts';
 export { withinRowLimits } from './pushdown-scans.ts';
 export type { ByteRange } from './range-scan.ts';
 export { readInParts } from './read-in-parts.ts';

@@ -14,7 +14,7 @@ import { KeyTurn } from './key-turn.ts';
 import { byTransaction, type Locks } from './lock-resolver.ts';
 import { yieldTo } from './lock-wait.ts';
 import { PatchesLeftError } from './patches-left.ts';
-import { PresumptionError } from './presumptions.ts';
+import { PreconditionError } from './preconditions.ts';
 import { type GroupAnswer, type Routable, without } from './region-requests.ts';
 import type { ClaimedKey } from './shared-lock-waits.ts';
 import { eachBatch } from './side-by-side.ts';
@@ -49,10 +49,10 @@ export interface CommitPlan {
    *
    * - `snapshot`: what the transaction has read.
    * - `freshSnapshot`: the same, for a transaction that began and commits within one call, without waiting.
-   * - `presumptions`: a snapshot, and the presumed states of some written keys.
-   * - `noSnapshot`: at most presumptions. The start only names the transaction.
+   * - `preconditions`: a snapshot, and the assumed states of some written keys.
+   * - `noSnapshot`: at most preconditions. The start only names the transaction.
    */
-  readonly restsOn: 'snapshot' | 'freshSnapshot' | 'presumptions' | 'noSnapshot';
+  readonly restsOn: 'snapshot' | 'freshSnapshot' | 'preconditions' | 'noSnapshot';
   /** All reads that have to be unchanged at the commit, if there is such a check and one request can carry them. */
   readonly reads?: kvrpcpb.CheckedReads | undefined;
   /** Set for a transaction with patches. */
@@ -280,8 +280,8 @@ export class Prewriter {
   /** Fetches the timestamp that a leader has not. */
   async #doWithoutLeader(items: readonly RoutableMutation[], time: CallTime): Promise<void> {
     const { restsOn } = this.#plan;
-    if (restsOn === 'presumptions' || restsOn === 'noSnapshot')
-      throw this.#giveUp(new PresumptionError(), this.#mayHaveLocksBeside(items));
+    if (restsOn === 'preconditions' || restsOn === 'noSnapshot')
+      throw this.#giveUp(new PreconditionError(), this.#mayHaveLocksBeside(items));
     try {
       this.#minCommitTs = await time.timestamp(this.#deps.timestamps);
     } catch (error) {
@@ -317,7 +317,7 @@ export class Prewriter {
     const sent = items.map(({ mutation }) => mutation);
     assert(
       this.#minCommitTs === leaderTimestamp || (hasSnapshot && sent.every(({ presumed }) => presumed === undefined)),
-      'a prewrite with presumptions, or without a snapshot, leaves its timestamp to the leader',
+      'a prewrite with preconditions, or without a snapshot, leaves its timestamp to the leader',
     );
     const secondaries: Uint8Array[] = [];
     if (isAsync && sent.some(({ key }) => compareKeys(key, primary) === 0)) {
@@ -368,7 +368,7 @@ export class Prewriter {
     // Without a snapshot the transaction waits for nobody. Its caller goes on with one that has.
     if (restsOn === 'noSnapshot' && !indexedCollection) {
       if (errors.some(({ abort }) => abort !== '')) leaderTimestamps.dropWriteIds();
-      throw this.#giveUp(takenError ?? (lost ? refusalOf(lost) : new PresumptionError(misfit?.key)), mayHaveLocks);
+      throw this.#giveUp(takenError ?? (lost ? refusalOf(lost) : new PreconditionError(misfit?.key)), mayHaveLocks);
     }
     // Unlike a write conflict, a change of what was read need not meet a late copy of the request: that may only lock.
     if (lost !== undefined && this.#mode.mayCommitAtOnce && this.#plan.reads !== undefined)
@@ -377,7 +377,7 @@ export class Prewriter {
       this.leftByConflict = mayHaveLocks ? 'locks' : 'nothing';
       throw refusalOf(lost);
     }
-    if (misfit !== undefined) throw this.#giveUp(takenError ?? new PresumptionError(misfit.key), mayHaveLocks);
+    if (misfit !== undefined) throw this.#giveUp(takenError ?? new PreconditionError(misfit.key), mayHaveLocks);
     for (const error of errors) {
       if (error.retryable !== '') throw new LockLostError(error.retryable);
       if (error.locked === undefined && error.takenKey === undefined) throw refusalOf(error);

@@ -18,7 +18,7 @@ const maxFoundBytes = 1024 * 1024;
 export class ReadMemory {
   /** Only a reader that will commit keeps what it has found. */
   keepsFound = false;
-  /** Whether a scan, or reads beyond the limits, have found entries that are not kept. The commit then presumes no entry to be absent. */
+  /** Whether a scan, or reads beyond the limits, have found entries that are not kept. The commit then assumes no entry to be absent. */
   hasFoundOthers = false;
   /** Only for a reader whose ranges will be checked. */
   marks: ScanMarks | undefined;

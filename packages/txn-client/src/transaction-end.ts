@@ -6,7 +6,7 @@ import { lostTo } from './contention-errors.ts';
 import type { Fence } from './fences.ts';
 import { PatchCommit } from './patch-commit.ts';
 import { PatchesLeftError } from './patches-left.ts';
-import { PresumptionError } from './presumptions.ts';
+import { PreconditionError } from './preconditions.ts';
 import { requireFeature } from './required-feature.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
@@ -82,7 +82,10 @@ export class TransactionEnd {
   /** The error with which a try ends the commit; `undefined` if another try follows at once. */
   async #failureOf(cause: unknown, time: CallTime): Promise<TransactionError | undefined> {
     if (cause instanceof PatchesLeftError) return undefined;
-    const facts = { isPresuming: this.#reads.isPresuming, isRepeatable: this.#run.begin.isRepeatable };
+    const facts = {
+      restsOnPreconditions: this.#reads.restsOnPreconditions,
+      isRepeatable: this.#run.begin.isRepeatable,
+    };
     return this.#rows.failureOf(cause, facts, time);
   }
 
@@ -170,9 +173,9 @@ export class TransactionEnd {
       if (open.writing !== undefined) await open.writing;
       const requiring = requireFeature(deps.clusterVersion, 'collections', time);
       if (requiring) await requiring;
-      // A key that is not written has no mutation that could carry its presumption, and a fence is read in a snapshot.
-      const isUnchecked = this.#reads.presumptions?.areAmong(writes.byKey) === false;
-      if (isUnchecked || (!run.hasSnapshot && this.fences.length > 0)) throw new PresumptionError();
+      // A key that is not written has no mutation that could carry its precondition, and a fence is read in a snapshot.
+      const isUnchecked = this.#reads.preconditions?.areAmong(writes.byKey) === false;
+      if (isUnchecked || (!run.hasSnapshot && this.fences.length > 0)) throw new PreconditionError();
       run.patches.dropPreviews();
       for (const fence of locks.isOpen ? this.fences : []) await this.#raise(fence, time);
     } catch (cause) {
@@ -224,7 +227,7 @@ export class TransactionEnd {
     const checked = run.hasWrites ? this.#reads.checked : undefined;
     const { mutations, primary } = locks.beginPrewrite(
       this.#rows.schemaVersions,
-      this.#reads.presumptions,
+      this.#reads.preconditions,
       this.#patches,
     );
     const validate =
@@ -264,7 +267,7 @@ export class TransactionEnd {
     locks.stopRenewal();
     if (hasWrites) {
       const { floor } = deps.nearby.session;
-      this.#reads.presumptions?.noteHeld(floor);
+      this.#reads.preconditions?.noteHeld(floor);
       floor.noteWrite(writes.byKey.values(), commit);
       if (patches.byKey.size > 0) floor.noteWrite(patches.byKey.values(), commit);
     }

@@ -4,7 +4,7 @@ import { checkedReadsOf } from './checked-reads.ts';
 import type { CommitBasis } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import type { DataCodec } from './data-codec.ts';
-import { PresumedReader, Presumptions } from './presumptions.ts';
+import { PreconditionReader, Preconditions } from './preconditions.ts';
 import type { CommitPlan } from './prewriter.ts';
 import { ReadSet, type Validator } from './read-set.ts';
 import { ViewReader } from './read-view.ts';
@@ -17,7 +17,7 @@ import type { TransactionRun } from './transaction-run.ts';
 const pagesPerCheck = 64;
 
 /**
- * What a transaction has read, or has presumed in the place of a read, and which of its reads the commit has to check:
+ * What a transaction has read, or has assumed in the place of a read, and which of its reads the commit has to check:
  *
  * | transaction  | checked, beside its fences                                                     |
  * | ------------ | ------------------------------------------------------------------------------ |
@@ -29,10 +29,10 @@ const pagesPerCheck = 64;
 export class TransactionReads<Data> {
   /** The entry for whose expiry a check has failed. The next run claims it as if it wrote it, and so waits for the entry's other readers. */
   expiredKey: Uint8Array | undefined;
-  /** Made by `presumed`. */
-  presumptions: Presumptions | undefined;
-  /** As `Beginning.mayPresume`. */
-  mayPresume: boolean;
+  /** Made by `ensurePreconditions`. */
+  preconditions: Preconditions | undefined;
+  /** As `Beginning.mayAssume`. */
+  mayAssume: boolean;
   readonly #run: TransactionRun;
   readonly #codec: DataCodec<Data>;
   readonly #isSerializable: boolean;
@@ -53,7 +53,7 @@ export class TransactionReads<Data> {
   constructor(run: TransactionRun, codec: DataCodec<Data>) {
     this.#run = run;
     this.#codec = codec;
-    this.mayPresume = run.begin.mayPresume === true;
+    this.mayAssume = run.begin.mayAssume === true;
     const { claim, isOfLibrary = false } = run.begin;
     this.#isSerializable = !isOfLibrary && run.options.isolation !== 'snapshot';
     this.#noted = isOfLibrary && claim === undefined ? undefined : new ReadSet();
@@ -123,13 +123,13 @@ export class TransactionReads<Data> {
   get restsOn(): CommitPlan['restsOn'] {
     const { begin, deps, hasSnapshot, locks } = this.#run;
     if (!hasSnapshot) return 'noSnapshot';
-    if (this.isPresuming) return 'presumptions';
+    if (this.restsOnPreconditions) return 'preconditions';
     const isFresh = begin.call !== undefined && !this.#caughtUpTo && deps.timestamps.isJustGiven(locks.start);
     return isFresh ? 'freshSnapshot' : 'snapshot';
   }
 
-  get isPresuming(): boolean {
-    return (this.presumptions?.size ?? 0) > 0 || !this.#run.hasSnapshot;
+  get restsOnPreconditions(): boolean {
+    return (this.preconditions?.size ?? 0) > 0 || !this.#run.hasSnapshot;
   }
 
   /** The view for a call that reads now. @throws {TransactionError} when the transaction has ended. */
@@ -139,25 +139,25 @@ export class TransactionReads<Data> {
     return this.#view;
   }
 
-  presumed(): Presumptions {
-    this.presumptions ??= new Presumptions();
-    return this.presumptions;
+  ensurePreconditions(): Preconditions {
+    this.preconditions ??= new Preconditions();
+    return this.preconditions;
   }
 
   /** How the upkeep of indexes learns the states that the transaction's writes replace. */
   basis(): CommitBasis {
     const { begin, deps, locks } = this.#run;
-    // A store checks no presumption of a key that is locked already.
+    // A store checks no precondition of a key that is locked already.
     const isChecked = locks.earlier === 'none' && deps.leaderTimestamps.areOffered;
-    // A wrong presumption costs a run, which must not make the call fail.
+    // A failed precondition costs a run, which must not make the call fail.
     const hasTime = begin.call !== undefined && begin.call.waitLeftMs > 3 * begin.call.spentMs;
-    const mayPresume = isChecked && (this.isPresuming || (this.mayPresume && hasTime));
+    const mayAssume = isChecked && (this.restsOnPreconditions || (this.mayAssume && hasTime));
     return {
       reader: this.snapshotReader(),
-      presumptions: mayPresume ? this.presumed() : undefined,
+      preconditions: mayAssume ? this.ensurePreconditions() : undefined,
       mayHaveFound: () => this.#view?.hasFoundOthers === true,
       foundEntry: (key) => this.#view?.foundEntry(key),
-      hasPresumedRows: false,
+      hasRowPreconditions: false,
     };
   }
 
@@ -209,7 +209,7 @@ export class TransactionReads<Data> {
     const { deps, hasSnapshot, locks } = this.#run;
     return hasSnapshot
       ? new SnapshotReader(this.#caughtUpTo ?? locks.start, deps).passing(locks)
-      : new PresumedReader(this.presumed(), deps);
+      : new PreconditionReader(this.ensurePreconditions(), deps);
   }
 
   #newView(): ViewReader<Data> {

@@ -21,7 +21,7 @@ export interface Beginning {
   readonly start: bigint;
   /** The monotonic time at which the start timestamp was asked for. */
   readonly startMs: number;
-  /** Whether `start` only names the transaction, and may be older than its call. See `presumptions.ts`. */
+  /** Whether `start` only names the transaction, and may be older than its call. See `preconditions.ts`. */
   readonly hasNoSnapshot?: boolean | undefined;
   readonly attempt: number;
   /** The time of the one call that runs the whole transaction; `undefined` for a transaction that is ended by hand. */
@@ -37,8 +37,8 @@ export interface Beginning {
    * they write or lock every key on which they depend, and they patch nothing.
    */
   readonly isOfLibrary?: boolean | undefined;
-  /** Whether the upkeep of indexes may presume what it would have to read. A further run has to follow a conflict then. */
-  readonly mayPresume?: boolean | undefined;
+  /** Whether the upkeep of indexes may assume what it would have to read. A further run has to follow a conflict then. */
+  readonly mayAssume?: boolean | undefined;
   /** The claim under which the transaction runs again. */
   readonly claim?: Claim | undefined;
   /** @deprecated Ignored. */

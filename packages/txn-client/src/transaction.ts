@@ -34,7 +34,7 @@ const checkOptionsOf = {
  * A transaction of one client: reads one snapshot, keeps its writes to itself, and commits them at once. This class checks the arguments of
  * the calls, and passes each call to the part that does its work.
  *
- * Invariant: the caller's writes and presumptions change only while the transaction is active and nothing is prewritten.
+ * Invariant: the caller's writes and preconditions change only while the transaction is active and nothing is prewritten.
  */
 export class ClientTransaction<Data> implements Transaction<Data> {
   readonly attempt: number;
@@ -119,12 +119,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   /**
-   * Presumes the state of a key that the transaction will write, in the place of a read. If the key is in another state, the commit has a
+   * Assumes the state of a key that the transaction will write, in the place of a read. If the key is in another state, the commit has a
    * conflict. This is for the client's own layers, and needs `leaderTimestamps` to be offered.
    */
-  presume(key: Uint8Array, pair: BytePair | undefined, name?: string): void {
+  addPrecondition(key: Uint8Array, pair: BytePair | undefined, name?: string): void {
     this.#run.useToWrite();
-    this.#reads.presumed().add(key, pair, name);
+    this.#reads.ensurePreconditions().add(key, pair, name);
   }
 
   /**
@@ -135,9 +135,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#choice = range;
   }
 
-  /** Has the upkeep of indexes read everything, because presumptions have just failed. */
-  forgoPresumptions(): void {
-    this.#reads.mayPresume = false;
+  /** Has the upkeep of indexes read everything, because preconditions have just failed. */
+  forgoPreconditions(): void {
+    this.#reads.mayAssume = false;
   }
 
   /** A fence is read only at the commit, so a lock that follows still counts as the first call. */

@@ -55,7 +55,7 @@ async function outcomeOfPatch(
   return kvrpcpb.WriteEntryResponse.create({ commitTs, patched });
 }
 
-/** Reads the latest state of a key, which needs no timestamp. An unconfirmed read may be stale, and is good only for a presumption. */
+/** Reads the latest state of a key, which needs no timestamp. An unconfirmed read may be stale, and is good only for a precondition. */
 export function readEntry(
   deps: ClientDependencies,
   key: Uint8Array,

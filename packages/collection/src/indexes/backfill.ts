@@ -72,7 +72,7 @@ async function writesOf(tx: ConfinedTransaction, rows: IndexRows, wanted: readon
     changes.add({ before: value === undefined ? [] : [{ ...row, value }], after: [row] });
   }
   const read = (keys: readonly Uint8Array[]) => tx.readPairs(keys);
-  return rowWrites([changes], { read, presumptions: readsRows ? undefined : tx.presumedRows });
+  return rowWrites([changes], { read, preconditions: readsRows ? undefined : tx.rowPreconditions });
 }
 
 async function readRows(

@@ -204,12 +204,12 @@ export class Clearing {
     }
   }
 
-  /** Examines the first entries, at least one. A first run presumes that the entries are as their leader has found them. */
+  /** Examines the first entries, at least one. A first run assumes that the entries are as their leader has found them. */
   async #deletePiece(tx: ClientTransaction<unknown>, piece: readonly Candidate[], goes: Verdict) {
     const { indexes, leaderTimestamps } = this.#deps;
     const entries = tx.entries();
-    const presumes = tx.attempt === 1 && leaderTimestamps.areOffered && piece.every(({ commitTs }) => commitTs);
-    const pairs = presumes
+    const assumes = tx.attempt === 1 && leaderTimestamps.areOffered && piece.every(({ commitTs }) => commitTs);
+    const pairs = assumes
       ? (piece as readonly BytePair[])
       : await (await entries.reader()).readPairs(piece.slice(0, this.#readEntries).map(({ key }) => key));
     const done = { examined: 0, deleted: 0, bytes: 0, keys: 0 };
@@ -218,14 +218,14 @@ export class Clearing {
       done.examined += 1;
       if (pair === undefined) continue;
       done.bytes += pair.value.length;
-      if (!presumes && (this.#where?.matches(pair) === false || !goes(pair))) continue;
-      if (presumes) tx.presume(pair.key, pair);
+      if (!assumes && (this.#where?.matches(pair) === false || !goes(pair))) continue;
+      if (assumes) tx.addPrecondition(pair.key, pair);
       entries.write(pair.key, undefined);
       done.keys += 1 + indexes.rowCountOf(pair);
       done.deleted += 1;
     }
     const doubled = Math.min(2 * this.#readEntries, maxReadEntries);
-    if (!presumes) this.#readEntries = done.examined < pairs.length ? done.examined : doubled;
+    if (!assumes) this.#readEntries = done.examined < pairs.length ? done.examined : doubled;
     return done;
   }
 }

@@ -13,13 +13,13 @@ import {
 } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import type {
+  AssumedStates,
   BufferedWrite,
   BytePair,
   ClientDependencies,
   ClientTransaction,
   EntryAccess,
   PairReader,
-  PresumedStates,
   SnapshotReader,
 } from '@flotilla/txn-client';
 import { byTransaction, CallTime, maxReadsUnderWay, toTransactionError, yieldTo } from '@flotilla/txn-client';
@@ -73,7 +73,7 @@ export class ConfinedCollection {
   readonly #deps: ConfinedDependencies;
   readonly #options: CollectionCallOptions;
   readonly #readsAtOnce: number;
-  /** The transactions that are still to read rows, in the place of presuming them. */
+  /** The transactions that are still to read rows, in the place of assuming them. */
   #stepsThatRead = 0;
 
   /** `options` limit each call. `readsAtOnce` bounds the values that are under way, whose sizes the collection's writers choose. */
@@ -115,8 +115,8 @@ export class ConfinedCollection {
     const run = (tx: ClientTransaction<unknown>): Promise<void> => {
       // A second run shows that writers are at work among the same rows, and so will be in the next steps.
       this.#stepsThatRead = tx.attempt > 1 ? stepsThatReadAfterConflict : Math.max(0, this.#stepsThatRead - 1);
-      const mayPresume = this.#stepsThatRead === 0 && this.#deps.leaderTimestamps.areOffered;
-      return body(new ConfinedTransaction(this.name, tx, this.#readsAtOnce, mayPresume));
+      const mayAssume = this.#stepsThatRead === 0 && this.#deps.leaderTimestamps.areOffered;
+      return body(new ConfinedTransaction(this.name, tx, this.#readsAtOnce, mayAssume));
     };
     return this.#deps.transact(run, this.#options);
   }
@@ -218,8 +218,8 @@ export class ConfinedTransaction {
   readonly attempt: number;
   /** The schema version to use if the transaction adds or removes an index. */
   readonly nextSchemaVersion: string;
-  /** Takes the presumed states of rows that the transaction will write; `undefined` if it has to read them. */
-  readonly presumedRows: Pick<PresumedStates, 'add'> | undefined;
+  /** Takes the assumed states of rows that the transaction will write; `undefined` if it has to read them. */
+  readonly rowPreconditions: Pick<AssumedStates, 'add'> | undefined;
   readonly #collection: string;
   readonly #tx: ClientTransaction<unknown>;
   readonly #access: EntryAccess;
@@ -228,12 +228,12 @@ export class ConfinedTransaction {
   readonly #readsAtOnce: number;
   #readBytes = 0;
 
-  constructor(collection: string, tx: ClientTransaction<unknown>, readsAtOnce: number, mayPresume: boolean) {
+  constructor(collection: string, tx: ClientTransaction<unknown>, readsAtOnce: number, mayAssume: boolean) {
     const add = (key: Uint8Array, pair: BytePair | undefined, name?: string): void => {
-      assert(hasPrefix(key, this.#rowsPrefix), "a schema change presumes only its collection's rows");
-      tx.presume(key, pair, name);
+      assert(hasPrefix(key, this.#rowsPrefix), "a schema change assumes only its collection's rows");
+      tx.addPrecondition(key, pair, name);
     };
-    this.presumedRows = mayPresume ? { add } : undefined;
+    this.rowPreconditions = mayAssume ? { add } : undefined;
     this.attempt = tx.attempt;
     this.nextSchemaVersion = String(tx.snapshotVersion);
     this.#collection = collection;
@@ -289,12 +289,12 @@ export class ConfinedTransaction {
 
   /**
    * Lets the transaction commit only at a store of release 0.5 or later, whatever the client knows of the cluster version. An earlier store
-   * refuses every prewrite with a presumption, and the transaction then runs again. The caller has to write the catalog.
+   * refuses every prewrite with a precondition, and the transaction then runs again. The caller has to write the catalog.
    */
-  async presumeCatalog(): Promise<void> {
+  async addCatalogPrecondition(): Promise<void> {
     const key = indexCatalogKey(this.#collection);
     const [pair] = await (await this.#access.reader()).readPairs([key]);
-    this.#tx.presume(key, pair);
+    this.#tx.addPrecondition(key, pair);
   }
 
   writeCatalog(catalog: IndexCatalog): void {

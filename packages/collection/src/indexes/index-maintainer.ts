@@ -11,7 +11,7 @@ import type {
   KeptSchemaVersions,
   OwnWrites,
 } from '@flotilla/txn-client';
-import { type BytePair, maxReadsUnderWay, PresumptionError, TransactionError } from '@flotilla/txn-client';
+import { type BytePair, maxReadsUnderWay, PreconditionError, TransactionError } from '@flotilla/txn-client';
 import {
   clusterKeyOf,
   decodeCatalog,
@@ -36,7 +36,7 @@ interface Kept {
   /** Keys of the cluster: the catalog, which comes before the entries, and one behind all rows. */
   readonly first: Uint8Array;
   readonly last: Uint8Array;
-  /** How many more writes have to find their entries new before the client presumes that again. */
+  /** How many more writes have to find their entries new before the client assumes that again. */
   newPutsNeeded: number;
   /** As the catalog has them. An index becomes ready without a new schema version. */
   stored: readonly StoredIndex[];
@@ -149,7 +149,7 @@ export class IndexMaintainer implements IndexUpkeep {
   }
 
   async learnFrom(error: unknown, time: CallTime): Promise<boolean> {
-    if (error instanceof PresumptionError && error.key !== undefined) this.noteFormer(error.key, false);
+    if (error instanceof PreconditionError && error.key !== undefined) this.noteFormer(error.key, false);
     const collection = mismatchIn(error);
     if (collection !== undefined) await this.readCatalog(collection, time);
     return collection !== undefined;
@@ -205,7 +205,7 @@ export class IndexMaintainer implements IndexUpkeep {
       const changes = changesIn(indexes);
       try {
         const entries = await this.#addChanges(changes, own, basis, time);
-        const source = { read: readerOver(entries, basis, time), presumptions: basis.presumptions };
+        const source = { read: readerOver(entries, basis, time), preconditions: basis.preconditions };
         const rows = rowWrites(changes.indexes, source);
         return { schemaVersion, entries, rows: types.isPromise(rows) ? await rows : rows };
       } catch (error) {
@@ -218,18 +218,18 @@ export class IndexMaintainer implements IndexUpkeep {
     }
   }
 
-  /** The entries that the writes replace, as far as those were found or can be presumed, and the positions of the other writes. */
-  #knownEntries(own: readonly BufferedWrite[], { foundEntry, mayHaveFound, presumptions }: CommitBasis) {
+  /** The entries that the writes replace, as far as those were found or can be assumed, and the positions of the other writes. */
+  #knownEntries(own: readonly BufferedWrite[], { foundEntry, mayHaveFound, preconditions }: CommitBasis) {
     const unknown: number[] = [];
     let expectsNew: boolean | undefined;
     const former = own.map(({ key, value }, at): BytePair | undefined => {
-      const presumed = presumptions?.get(key);
-      if (presumed !== undefined) return presumed.pair;
+      const assumed = preconditions?.get(key);
+      if (assumed !== undefined) return assumed.pair;
       const found = foundEntry?.(key);
       if (found !== undefined) return found;
       expectsNew ??= this.expectsNewEntry(key);
       const seemsNew = value !== undefined && expectsNew && mayHaveFound?.(key) !== true;
-      if (presumptions !== undefined && seemsNew) presumptions.add(key, undefined);
+      if (preconditions !== undefined && seemsNew) preconditions.add(key, undefined);
       else unknown.push(at);
       return undefined;
     });

@@ -10,14 +10,14 @@ import type { EntryChange } from '../entries/entry-change.ts';
 import type { LeftEntry } from '../entries/update-lines.ts';
 import { writeFencesOf } from '../entries/write-fence.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
-import { decisionOn, outcomeOf, timeFor, writeByPresumption } from './presumed-write.ts';
+import { decisionOn, outcomeOf, timeFor, writeWithPrecondition } from './precondition-write.ts';
 
 const { PatchEntry } = kvrpcpb.EntryOp;
 
 /** How a single write is decided. `schemaVersion` has the leader write the rows of that version too. */
 type Way =
   | { readonly type: 'leader'; readonly schemaVersion: bigint | undefined }
-  | { readonly type: 'presumption' | 'transaction' };
+  | { readonly type: 'precondition' | 'transaction' };
 
 /**
  * Why an earlier way has written nothing.
@@ -37,7 +37,7 @@ type Setback = 'indexes' | 'obstacle';
  * | a patch, and the cluster has nodes of 0.7                    | an ordinary transaction           | this file           |
  * | no setback, and no index is known                            | the leader decides                | `entry-calls.ts`    |
  * | no setback, and one region holds the entries and their rows  | the leader decides, with the rows | `entry-calls.ts`    |
- * | the client has a write id                                    | a transaction without a snapshot  | `presumed-write.ts` |
+ * | the client has a write id                                    | a transaction without a snapshot  | `precondition-write.ts` |
  * | otherwise                                                    | an ordinary transaction           | this file           |
  */
 function wayOf(deps: IndexDependencies, { key, op, value }: EntryWrite, setback: Setback | undefined): Way {
@@ -47,7 +47,7 @@ function wayOf(deps: IndexDependencies, { key, op, value }: EntryWrite, setback:
     const schemaVersion = deps.indexes.versionForLeader(key, value?.length ?? 0);
     if (schemaVersion !== undefined || !deps.indexes.covers(key)) return { type: 'leader', schemaVersion };
   }
-  return { type: deps.leaderTimestamps.hasWriteId ? 'presumption' : 'transaction' };
+  return { type: deps.leaderTimestamps.hasWriteId ? 'precondition' : 'transaction' };
 }
 
 /** As `writeEntry`, for a collection with or without indexes. `seen` is the entry as the caller has just read it. */
@@ -70,8 +70,8 @@ export function writeAnyEntry(
           return writeAnyEntry(deps, write, time, seen, 'indexes');
         },
       );
-    case 'presumption':
-      return writeByPresumption(deps, kvrpcpb.WriteEntryRequest.create(write), time, seen).then(
+    case 'precondition':
+      return writeWithPrecondition(deps, kvrpcpb.WriteEntryRequest.create(write), time, seen).then(
         (written) => written ?? writeAnyEntry(deps, write, time, seen, 'obstacle'),
       );
     case 'transaction':
@@ -122,8 +122,8 @@ async function writeInTransaction(
   const running = deps.transactAside(
     async (tx) => {
       const entries = tx.entries();
-      // The obstacle would refute a presumption too.
-      if (hasObstacle) tx.forgoPresumptions();
+      // The obstacle would fail a precondition too.
+      if (hasObstacle) tx.forgoPreconditions();
       let decision: Decision = { write: value };
       if (!isBlind) {
         const reading = (await entries.reader()).readPairs([key]);

@@ -1,7 +1,7 @@
 // Which rows a transaction writes for its changes of entries. It takes no locks: two transactions that disagree about a row both
 // write that row, so one of them meets a write conflict. That goes for two writers of one unique value, and for a writer and a build.
 import { compareKeys, keyText } from '@flotilla/region';
-import { type BufferedWrite, type BytePair, maxPresumedValueBytes, type PresumedStates } from '@flotilla/txn-client';
+import { type AssumedStates, type BufferedWrite, type BytePair, maxPreconditionValueBytes } from '@flotilla/txn-client';
 import {
   addChangedRows,
   type ChangedRows,
@@ -20,8 +20,8 @@ export type ReadPairs = (keys: readonly Uint8Array[]) => Promise<readonly (ByteP
 export interface RowSource {
   /** Sees the transaction's snapshot with its own writes of entries. */
   readonly read: ReadPairs;
-  /** With these, the places of a unique index are presumed to hold the former rows of the changed entries, and no others. */
-  readonly presumptions?: Pick<PresumedStates, 'add'> | undefined;
+  /** With these, the places of a unique index are assumed to hold the former rows of the changed entries, and no others. */
+  readonly preconditions?: Pick<AssumedStates, 'add'> | undefined;
 }
 
 /** The rows that the changes of different entries remove from one index, or add to it. No row is kept that stays as it is. */
@@ -79,10 +79,10 @@ async function checkedWrites(
   source: RowSource,
 ): Promise<BufferedWrite[]> {
   const touched = added.concat(removed);
-  const presumed = presumedRows(touched, former, source);
+  const assumed = assumedRows(touched, former, source);
   // New entries with different fields, as in a backfill, need no decision.
-  if (presumed?.size === 0 && new Set(added.map(({ name }) => name)).size === added.length) return added;
-  const stored = presumed ?? (await storedRows(rows, touched, source));
+  if (assumed?.size === 0 && new Set(added.map(({ name }) => name)).size === added.length) return added;
+  const stored = assumed ?? (await storedRows(rows, touched, source));
   return uniqueWrites(rows, removed, added, stored, source.read);
 }
 
@@ -96,18 +96,18 @@ async function storedRows(rows: IndexRows, touched: readonly Row[], { read }: Ro
 }
 
 /** `undefined` where the rows have to be read. Nobody can guess at which of its two places a row with a variant lies. */
-function presumedRows(
+function assumedRows(
   touched: readonly Row[],
   former: readonly Row[],
-  { presumptions }: RowSource,
+  { preconditions }: RowSource,
 ): StoredRows | undefined {
-  if (presumptions === undefined) return undefined;
-  const isOdd = ({ value, variant }: Row) => variant !== '' || value.length > maxPresumedValueBytes;
+  if (preconditions === undefined) return undefined;
+  const isOdd = ({ value, variant }: Row) => variant !== '' || value.length > maxPreconditionValueBytes;
   if (touched.some(isOdd) || former.some(isOdd)) return undefined;
   const stored = new Map(former.map(({ name, value }) => [name, value]));
   for (const { key, name } of touched) {
     const value = stored.get(name);
-    presumptions.add(key, value && { key, value }, name);
+    preconditions.add(key, value && { key, value }, name);
   }
   return stored;
 }

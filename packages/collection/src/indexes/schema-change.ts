@@ -130,7 +130,8 @@ export class SchemaChangeRunner {
     return this.#commit(async (state, tx) => {
       const catalog = await edit(state.catalog, tx.nextSchemaVersion);
       // A store of release 0.4 would take such a catalog, and then refuse the writers that keep its indexes.
-      if (catalog !== undefined && hasIndexKinds(catalog) && !hasIndexKinds(state.catalog)) await tx.presumeCatalog();
+      if (catalog !== undefined && hasIndexKinds(catalog) && !hasIndexKinds(state.catalog))
+        await tx.addCatalogPrecondition();
       return catalog && { catalog };
     });
   }

@@ -109,7 +109,7 @@ export class GarbageCollector {
     });
     const view = region.view();
     // Every write that ends from now on makes the region unclean, this run's too: the next one finds nothing, and leaves it clean.
-    const noteUnclean = knowledge.presumeClean(view);
+    const noteUnclean = knowledge.assumeClean(view);
     let isClean = false;
     try {
       isClean = await new RegionCollection(region, order, this.#counts).run();

@@ -179,7 +179,7 @@ export class RegionKnowledge {
   }
 
   /** Takes the region for clean until it is written to, or the returned function is called. */
-  presumeClean(view: RegionView): () => void {
+  assumeClean(view: RegionView): () => void {
     const known = this.#of(view);
     known.isClean = true;
     return () => {

@@ -6,7 +6,7 @@ import { collectedError, conflictError, lockedError, maxKeyErrors, retryableErro
 import type { KeyRecords } from '../records/key-records.ts';
 import type { Lock, LockKind } from '../records/lock-record.ts';
 import { lastOfEach, type RequestScope } from '../request-scope.ts';
-import { isAsPresumed } from './presumed-state.ts';
+import { meetsPrecondition } from './precondition.ts';
 
 /** The outcome of a prewrite. */
 export interface PrewriteOutcome {
@@ -213,7 +213,7 @@ function examine(
   }
   const { commit } = records.newest;
   if (commit > laterOf(seenUpTo, mutation.seenAt ?? 0n)) return failure(conflictError(key, primaryLock, start, commit));
-  if (mutation.presumed !== undefined && !isAsPresumed(records, mutation.presumed, facts.nowMs)) {
+  if (mutation.presumed !== undefined && !meetsPrecondition(records, mutation.presumed, facts.nowMs)) {
     return failure({ ...conflictError(key, primaryLock, start, commit), isNotAsPresumed: true });
   }
   return { type: 'step', records, mutation, held: undefined };

@@ -153,7 +153,7 @@ function writesRows(entry: Uint8Array): readonly Demand[] {
   return [...readsKeys(area, catalog), ...writesKeys(area, catalog)];
 }
 
-/** Whether a presumption holds, or a patch fits, tells of the key's value. */
+/** Whether a precondition holds, or a patch fits, tells of the key's value. */
 const mutation: Rule<kvrpcpb.Mutation> = {
   ...mutationFields,
   demandsOf(one, request, allows) {

@@ -10,7 +10,7 @@ const { EntryOp } = kvrpcpb;
 const { TinyKv } = tinykvpb;
 const { Transactions } = flotillapb;
 
-/** These show no data. A transaction notes its own commit and its presumptions, and a watch each change that it hands on. */
+/** These show no data. A transaction notes its own commit and its preconditions, and a watch each change that it hands on. */
 const silent = [
   ...[TinyKv.kvCommit, TinyKv.kvBatchRollback, TinyKv.kvCheckTxnStatus, TinyKv.kvResolveLock],
   ...[TinyKv.rawGet, TinyKv.rawPut, TinyKv.rawScan, TinyKv.rawDelete],
@@ -83,7 +83,7 @@ export function noteBasisOfWrite(floor: ReadFloor, write: kvrpcpb.WriteEntryRequ
   else if (hasCondition || (op !== EntryOp.PutEntry && op !== EntryOp.DeleteEntry)) floor.noteRead(commit);
 }
 
-/** A conflict shows the commit that was first. A refused presumption is followed by a read, and a rollback is no commit. */
+/** A conflict shows the commit that was first. A refused precondition is followed by a read, and a rollback is no commit. */
 function noteConflicts(floor: ReadFloor, errors: readonly kvrpcpb.KeyError[]): void {
   for (const { conflict, isNotAsPresumed, refusedPatch } of errors) {
     if (refusedPatch !== undefined) floor.noteDoubt();

@@ -79,7 +79,7 @@ test('an indexed put whose prewrites get no answer blames no other writer', asyn
   await using cluster = await TestCluster.start(1);
   await cluster.run(cluster.createTransactionClient('builder').collection('ships').createIndex('n', { on: 'n' }));
   const through = intercepting('KvPrewrite', () => cluster.clock.timers.sleep(200).then(() => lostAnswer));
-  // Without the leader's timestamps the put is an ordinary transaction, as it is after a wrong presumption.
+  // Without the leader's timestamps the put is an ordinary transaction, as it is after a failed precondition.
   const config = { leaderTimestamps: false };
   const ships = cluster.createTransactionClient('client', { through, config }).collection('ships');
   const error = await cluster.run(ships.put('Fram', { n: 1 }, { timeoutMs: 700 }).catch((failure) => failure));

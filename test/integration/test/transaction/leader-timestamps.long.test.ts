@@ -1,4 +1,4 @@
-// What has to hold when leaders fetch timestamps and check presumptions, also where they cannot.
+// What has to hold when leaders fetch timestamps and check preconditions, also where they cannot.
 import { inspect } from 'node:util';
 import type { AttemptOutcome } from '@flotilla/client';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
@@ -23,7 +23,7 @@ async function indexedCluster(regions: number): Promise<TestCluster> {
   return cluster;
 }
 
-/** Makes every kind of call that can leave its timestamp to a leader, with right and with wrong presumptions. */
+/** Makes every kind of call that can leave its timestamp to a leader, with preconditions that hold and that fail. */
 async function useEverything(db: IndexingClient<Uint8Array>): Promise<void> {
   const users = db.collection<{ email: string; team: string }>('users');
   const counters = db.collection<number>('counters');
@@ -51,7 +51,7 @@ async function useEverything(db: IndexingClient<Uint8Array>): Promise<void> {
   for (const name of ['email', 'team']) expect((await users.checkIndex(name)).faults).toEqual([]);
 }
 
-test.each([1, 2])('wrong presumptions leave whole indexes, in %i region(s)', async (regions) => {
+test.each([1, 2])('failed preconditions leave whole indexes, in %i region(s)', async (regions) => {
   await using cluster = await indexedCluster(regions);
   await cluster.run(useEverything(cluster.createTransactionClient('client')));
 });
@@ -241,7 +241,7 @@ test("an update does not begin from a result that is older than the update's cal
   expect(seen).toEqual([undefined, 7]);
 });
 
-test('neither a presumption nor a row tells a user of another collection', async () => {
+test('neither a precondition nor a row tells a user of another collection', async () => {
   await using cluster = await indexedCluster(1);
   await cluster.run(cluster.createTransactionClient('owner').collection('users').put('ada', { email: 'a' }));
   const guest = new ProtocolClient(cluster, 'guest', userOf(cluster, 'guests'));
@@ -322,7 +322,7 @@ test.each([1, 2])(
   },
 );
 
-test('after a lost answer and a wrong presumption, a put finds out its outcome for as long as it has time', async () => {
+test('after a lost answer and a failed precondition, a put finds out its outcome for as long as it has time', async () => {
   await using cluster = await indexedCluster(2);
   let awayUntilMs: number | undefined;
   let losesNext = false;

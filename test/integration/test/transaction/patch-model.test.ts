@@ -84,7 +84,7 @@ test.each([
     let isRefused = false;
     const outcome = await db
       .transaction(async (tx) => {
-        // A put that was presumed to be new costs a run.
+        // A put that was assumed to be new costs a run.
         [own, isRefused] = [{ ...stored }, false];
         const view = tx.in(values);
         for (let left = random.integer(1, 8); left > 0; left -= 1) {

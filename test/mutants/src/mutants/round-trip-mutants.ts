@@ -1,6 +1,6 @@
 import type { Mutant } from '../mutant.ts';
 
-/** Bugs in the steps that save round trips: timestamps that leaders fetch, presumptions, and lookups that a store follows. */
+/** Bugs in the steps that save round trips: timestamps that leaders fetch, preconditions, and lookups that a store follows. */
 export const roundTripMutants: readonly Mutant[] = [
   {
     id: 'write-committed-at-its-name',
@@ -12,8 +12,8 @@ export const roundTripMutants: readonly Mutant[] = [
     ],
   },
   {
-    id: 'presumed-entry-believed',
-    description: 'a store takes an entry or a row for absent because a prewrite presumes so',
+    id: 'precondition-unchecked',
+    description: 'a store takes an entry or a row for absent because a prewrite assumes so',
     profile: 'everything',
     edits: [{ module: 'mvcc/steps/prewrite', find: 'mutation.presumed !== undefined &&', replace: 'false &&' }],
   },

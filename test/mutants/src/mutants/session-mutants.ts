@@ -20,7 +20,7 @@ export const sessionMutants: readonly Mutant[] = [
     id: 'catalog-reaches-earlier-store',
     description: 'an index with options is stored by a node that has gone back since its client checked the version',
     profile,
-    edits: [{ module: 'collection/indexes/schema-change', find: 'await tx.presumeCatalog();', replace: ';' }],
+    edits: [{ module: 'collection/indexes/schema-change', find: 'await tx.addCatalogPrecondition();', replace: ';' }],
   },
   {
     id: 'held-condition-forgotten',

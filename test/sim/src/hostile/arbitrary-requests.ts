@@ -120,7 +120,7 @@ export class ArbitraryRequests {
     if (/^(get|scan|count)$/.test(name) && message !== undefined && this.#random.fraction() < 0.5) return undefined;
     // Drawn reads would have most prewrites refused, for a permission or for the flags beside them.
     if (name === 'reads' && this.#random.fraction() < 0.85) return undefined;
-    // A presumption that is drawn is mostly wrong, and would keep nearly all prewrites from leaving locks.
+    // A precondition that is drawn mostly fails, and would keep nearly all prewrites from leaving locks.
     if (name === 'presumed' && this.#random.fraction() < 0.85) return undefined;
     if (name === 'presumed' && this.#random.fraction() < 0.5) return kvrpcpb.PresumedState.create();
     if (message !== undefined) return this.fieldsOf(message);

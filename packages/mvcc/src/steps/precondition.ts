@@ -3,8 +3,12 @@ import { compareKeys } from '@flotilla/region';
 import { expiryOf, maxTimestamp } from '@flotilla/txn-format';
 import type { KeyRecords } from '../records/key-records.ts';
 
-/** Whether a key's latest committed state is the presumed one. No long value is read, so that a request cannot ask for much work. */
-export function isAsPresumed(records: KeyRecords, { commitTs, value }: kvrpcpb.PresumedState, nowMs: number): boolean {
+/** Whether a key's latest committed state is the assumed one. No long value is read, so that a request cannot ask for much work. */
+export function meetsPrecondition(
+  records: KeyRecords,
+  { commitTs, value }: kvrpcpb.PresumedState,
+  nowMs: number,
+): boolean {
   const found = records.newestDataUpTo(maxTimestamp);
   if (found?.write.kind !== 'put') return commitTs === 0n && value.length === 0;
   const short = found.write.value;

@@ -1,4 +1,4 @@
-// A single write to an indexed collection, as a transaction without a snapshot: it presumes the entry, and the prewrite checks that. A put
+// A single write to an indexed collection, as a transaction without a snapshot: it assumes the entry, and the prewrite checks that. A put
 // of a new entry is one request. Any other write first looks at the entry, without a quorum, since the prewrite checks what it has seen.
 import { kvrpcpb } from '@flotilla/protocol';
 import { type BytePair, type CallTime, noteBasisOfWrite, TransactionError } from '@flotilla/txn-client';
@@ -41,7 +41,7 @@ export function outcomeOf(
 }
 
 /** Resolves with `undefined` if nothing was written, and an ordinary transaction has to decide. `seen` is the entry as the caller knows it. */
-export async function writeByPresumption(
+export async function writeWithPrecondition(
   deps: IndexDependencies,
   request: kvrpcpb.WriteEntryRequest,
   time: CallTime,
@@ -67,15 +67,15 @@ export async function writeByPresumption(
     if (decision.write === undefined) return outcomeOf(decision);
     const committed = await commitOver(deps, key, pair, decision.write, time);
     if (committed !== undefined) {
-      // The transaction has noted a presumed version, but only the request tells whether its caller learns of an absence.
+      // The transaction has noted an assumed version, but only the request tells whether its caller learns of an absence.
       if (pair === undefined) noteBasisOfWrite(deps.nearby.session.floor, request, committed.commit);
       return outcomeOf(decision, committed);
     }
     if (tries === maxTries) return undefined;
-    const presumed = pair;
+    const assumed = pair;
     pair = await look();
     // Then a row or a lock was in the way.
-    if (pair?.commitTs === presumed?.commitTs) return undefined;
+    if (pair?.commitTs === assumed?.commitTs) return undefined;
   }
 }
 
@@ -90,7 +90,7 @@ async function commitOver(
   try {
     const { committed } = await deps.transactAside(
       async (tx) => {
-        tx.presume(key, pair);
+        tx.addPrecondition(key, pair);
         tx.entries().write(key, typeof effect === 'string' ? undefined : effect);
         return tx;
       },

@@ -7,24 +7,24 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import type { BytePair } from './byte-pair.ts';
-import type { ClientDependencies, PresumedStates } from './client-dependencies.ts';
+import type { AssumedStates, ClientDependencies } from './client-dependencies.ts';
 import type { ReadFloor } from './nearby/read-floor.ts';
 import type { Pages } from './range-scan.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** A store compares no longer value. */
-export const maxPresumedValueBytes = 1_024;
+export const maxPreconditionValueBytes = 1_024;
 
-/** The transaction cannot go on by its presumptions. `key` is the key that was in another state, if a store has said so. */
-export class PresumptionError extends TransactionError {
+/** The transaction cannot go on by its preconditions. `key` is the key that was in another state, if a store has said so. */
+export class PreconditionError extends TransactionError {
   constructor(key?: Uint8Array) {
     super('conflict', 'a key was not as the transaction had presumed', { key });
   }
 }
 
-/** The states that one transaction presumes, by the `keyText` of their keys. */
-export class Presumptions implements PresumedStates {
+/** The states that one transaction assumes, by the `keyText` of their keys. */
+export class Preconditions implements AssumedStates {
   readonly #states = new Map<string, { readonly pair: BytePair | undefined }>();
 
   get size(): number {
@@ -39,12 +39,12 @@ export class Presumptions implements PresumedStates {
     return this.#states.size === 0 ? undefined : this.#states.get(keyText(key));
   }
 
-  /** Notes the presumed versions, once a commit has shown that they were stored. */
+  /** Notes the assumed versions, once a commit has shown that they were stored. */
   noteHeld(floor: ReadFloor): void {
     for (const { pair } of this.#states.values()) if (pair?.commitTs) floor.noteEntry(pair.key, pair.commitTs);
   }
 
-  /** Whether a prewrite of these writes would check every presumption. */
+  /** Whether a prewrite of these writes would check every precondition. */
   areAmong(writes: ReadonlyMap<string, unknown>): boolean {
     for (const name of this.#states.keys()) if (!writes.has(name)) return false;
     return true;
@@ -66,24 +66,24 @@ export class Presumptions implements PresumedStates {
 
 const absent = kvrpcpb.PresumedState.create();
 
-/** The reader of a transaction without a snapshot. It knows only what is presumed, and any other read ends the run. */
-export class PresumedReader extends SnapshotReader {
-  readonly #presumptions: Presumptions;
+/** The reader of a transaction without a snapshot. It knows only what is assumed, and any other read ends the run. */
+export class PreconditionReader extends SnapshotReader {
+  readonly #preconditions: Preconditions;
 
-  constructor(presumptions: Presumptions, deps: ClientDependencies) {
+  constructor(preconditions: Preconditions, deps: ClientDependencies) {
     super(0n, deps);
-    this.#presumptions = presumptions;
+    this.#preconditions = preconditions;
   }
 
   override async getPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
     return keys.map((key) => {
-      const state = this.#presumptions.get(key);
-      if (state === undefined) throw new PresumptionError();
+      const state = this.#preconditions.get(key);
+      if (state === undefined) throw new PreconditionError();
       return state.pair;
     });
   }
 
   override pages(): Pages {
-    return { isDone: false, next: () => Promise.reject(new PresumptionError()) };
+    return { isDone: false, next: () => Promise.reject(new PreconditionError()) };
   }
 }
