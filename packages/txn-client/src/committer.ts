@@ -8,7 +8,7 @@ import { batchLimitOf, maxWideItems } from './batching.ts';
 import { CallTime } from './call-time.ts';
 import { liesIn } from './checked-reads.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import { commitWayOf, type ReadChecker } from './commit-way.ts';
+import { commitProtocolOf, type ReadChecker } from './commit-protocol.ts';
 import { PatchesLeftError } from './patches-left.ts';
 import { PreconditionError } from './preconditions.ts';
 import {
@@ -71,7 +71,7 @@ export class Committer {
     const groups = types.isPromise(batching) ? await batching : batching;
     this.#groups = groups;
     const facts = { checker: this.#checkerOf(groups), requests: groups.length };
-    const { after, isAsync, mayCommitAtOnce } = commitWayOf(this.#plan, facts, this.#deps);
+    const { after, isAsync, mayCommitAtOnce } = commitProtocolOf(this.#plan, facts, this.#deps);
     if (this.#plan.patches?.areSent && !mayCommitAtOnce) throw new PatchesLeftError();
     const isComputed = isAsync || mayCommitAtOnce;
     this.#plan.keepAlive();
@@ -92,7 +92,7 @@ export class Committer {
           ? this.leftByConflict !== undefined || !prewriter.hasLostAnswer
           : !(prewriter.hasLostAnswer || earlierLocks === 'prewritten' || error instanceof LockLostError);
       if (!isCertain && isComputed) {
-        // These refusals only ask for another way to commit. To find out would undo a transaction that cannot run again.
+        // These refusals only ask for another commit protocol. To find out would undo a transaction that cannot run again.
         this.isInDoubt = !this.#plan.givesWay && asksForAnotherTry(error);
         if (this.isInDoubt) throw error;
         return this.findOut(error, prewriter.time);

@@ -43,7 +43,7 @@ export function routable({ key }: { readonly key: Uint8Array }): PlacedKey {
   return { key, clusterKey: clusterKeyOf(key) };
 }
 
-/** Another way for a request than that to its leader. Returns `undefined` for a request that it does not take. */
+/** Another route for a request than that to its leader. Returns `undefined` for a request that it does not take. */
 export type Detour = <Request, Response extends RegionResponse>(
   name: string,
   key: Uint8Array,

@@ -23,7 +23,7 @@ export function requireFeature(
   });
 }
 
-/** Whether the cluster version allows a feature, as `requireFeature` learns it. For a call that has a slower way without the feature. */
+/** Whether the cluster version allows a feature, as `requireFeature` learns it. For a call that has a slower path without the feature. */
 export async function hasFeature(...question: Parameters<typeof requireFeature>): Promise<boolean> {
   try {
     await requireFeature(...question);

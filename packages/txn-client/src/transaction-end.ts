@@ -89,7 +89,7 @@ export class TransactionEnd {
     return this.#rows.failureOf(cause, facts, time);
   }
 
-  /** A request with patches locks nothing, so that the next try may take another way. */
+  /** A request with patches locks nothing, so that the next try may use another protocol. */
   #takeBackTry(needsLocks: boolean): void {
     if (this.#patches?.areSent !== true) return;
     this.#patches.needsLocks = needsLocks;

@@ -1,4 +1,4 @@
-// The reads of a collection that allow a stale snapshot. Each function leaves a read without `maxStaleMs` to its ordinary way.
+// The reads of a collection that allow a stale snapshot. Each function leaves a read without `maxStaleMs` to its ordinary path.
 import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
 import { getNearby, NearbyReader } from '@flotilla/txn-client';
 import type { ReadOptions } from '../call-options.ts';

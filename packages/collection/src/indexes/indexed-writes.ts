@@ -15,12 +15,12 @@ import { decisionOn, outcomeOf, timeFor, writeWithPrecondition } from './precond
 const { PatchEntry } = kvrpcpb.EntryOp;
 
 /** How a single write is decided. `schemaVersion` has the leader write the rows of that version too. */
-type Way =
+type WritePath =
   | { readonly type: 'leader'; readonly schemaVersion: bigint | undefined }
   | { readonly type: 'precondition' | 'transaction' };
 
 /**
- * Why an earlier way has written nothing.
+ * Why an earlier path has written nothing.
  *
  * - `indexes`: the leader has told of indexes that the client did not know.
  * - `obstacle`: a lock, a taken unique field or a changed entry was in the way, the rows were too much work for the leader, or the leader's
@@ -29,9 +29,9 @@ type Way =
 type Setback = 'indexes' | 'obstacle';
 
 /**
- * Chooses the way of a single write. The first row that fits counts. No way is tried twice.
+ * Chooses the path of a single write. The first row that fits counts. No path is tried twice.
  *
- * | case                                                         | way                               | in                  |
+ * | case                                                         | path                              | in                  |
  * | ------------------------------------------------------------ | --------------------------------- | ------------------- |
  * | behind a write fence, or after an obstacle                   | an ordinary transaction           | this file           |
  * | a patch, and the cluster has nodes of 0.7                    | an ordinary transaction           | this file           |
@@ -40,7 +40,7 @@ type Setback = 'indexes' | 'obstacle';
  * | the client has a write id                                    | a transaction without a snapshot  | `precondition-write.ts` |
  * | otherwise                                                    | an ordinary transaction           | this file           |
  */
-function wayOf(deps: IndexDependencies, { key, op, value }: EntryWrite, setback: Setback | undefined): Way {
+function writePathOf(deps: IndexDependencies, { key, op, value }: EntryWrite, setback: Setback | undefined): WritePath {
   if (setback === 'obstacle' || writeFencesOf(deps).length > 0) return { type: 'transaction' };
   if (op === PatchEntry && !deps.clusterVersion.allows('patches')) return { type: 'transaction' };
   if (setback === undefined) {
@@ -58,10 +58,10 @@ export function writeAnyEntry(
   seen?: LeftEntry,
   setback?: Setback,
 ): Promise<WrittenEntry> {
-  const way = wayOf(deps, write, setback);
-  switch (way.type) {
+  const path = writePathOf(deps, write, setback);
+  switch (path.type) {
     case 'leader':
-      return writeEntry(deps, write, time, way.schemaVersion).then(
+      return writeEntry(deps, write, time, path.schemaVersion).then(
         (written) => (needsTransaction(write, written) ? writeAnyEntry(deps, write, time, seen, 'obstacle') : written),
         async (error: unknown) => {
           if (write.op === PatchEntry && deps.leaderTimestamps.noteRefusal(error))

@@ -2,7 +2,7 @@ import type { ClientDependencies } from './client-dependencies.ts';
 import type { CommitPlan } from './prewriter.ts';
 
 /** How a transaction commits. */
-export interface CommitWay {
+export interface CommitProtocol {
   /** Committed by one request, if that still holds all keys, and all reads that are checked, when it is sent. */
   readonly mayCommitAtOnce: boolean;
   /** Committed once all keys are locked. */
@@ -18,7 +18,7 @@ export interface CommitWay {
 export type ReadChecker = 'nobody' | 'leader' | 'client';
 
 /**
- * Chooses the way of a commit. Stores compute the commit timestamp if the keys are few or fit into one request, and the client checks nothing
+ * Chooses the protocol of a commit. Stores compute the commit timestamp if the keys are few or fit into one request, and the client checks nothing
  * between the locks and the commit. For its lower bound, the first row that fits counts.
  *
  * | case                                       | after                          | because                                                    |
@@ -31,22 +31,22 @@ export type ReadChecker = 'nobody' | 'leader' | 'client';
  * | the start was given out just now           | the start                      | nobody can tell whether a later snapshot came first        |
  * | otherwise                                  | the leader's, or the client's  | a snapshot from before the call must not see the commit    |
  */
-export function commitWayOf(
+export function commitProtocolOf(
   { claim, mutations, patches, restsOn }: CommitPlan,
   { checker, requests }: { readonly checker: ReadChecker; readonly requests: number },
   { config, leaderTimestamps }: ClientDependencies,
-): CommitWay {
+): CommitProtocol {
   const isChecked = checker !== 'nobody';
   const keyBytes = mutations.reduce((sum, { mutation }) => sum + mutation.key.length, 0);
   const hasPatches = patches?.areSent === true;
   const areFew = mutations.length <= config.maxAsyncCommitKeys && keyBytes <= config.maxAsyncCommitBytes;
   const isAsync = !isChecked && !hasPatches && areFew;
   const mayCommitAtOnce = checker !== 'client' && config.onePhaseCommit && requests === 1;
-  const way = (after: CommitWay['after']): CommitWay => ({ isAsync, mayCommitAtOnce, after });
-  if (restsOn === 'preconditions' || restsOn === 'noSnapshot') return way('leaderTimestamp');
-  if (hasPatches) return way('start');
-  if (claim !== undefined && isChecked) return way('nothing');
-  if (checker === 'leader') return way('start');
-  if (!(isAsync || mayCommitAtOnce) || restsOn === 'freshSnapshot') return way('start');
-  return way(leaderTimestamps.areOffered ? 'leaderTimestamp' : 'clientTimestamp');
+  const protocol = (after: CommitProtocol['after']): CommitProtocol => ({ isAsync, mayCommitAtOnce, after });
+  if (restsOn === 'preconditions' || restsOn === 'noSnapshot') return protocol('leaderTimestamp');
+  if (hasPatches) return protocol('start');
+  if (claim !== undefined && isChecked) return protocol('nothing');
+  if (checker === 'leader') return protocol('start');
+  if (!(isAsync || mayCommitAtOnce) || restsOn === 'freshSnapshot') return protocol('start');
+  return protocol(leaderTimestamps.areOffered ? 'leaderTimestamp' : 'clientTimestamp');
 }
