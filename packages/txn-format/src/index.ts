@@ -105,10 +105,18 @@ export { queueCollectionPrefix } from './queue-name.ts';
 export { maxBatchGets, maxBatchScans } from './read-batch.ts';
 export { type Ruling, stamped } from './released.ts';
 export { type Condition, ConditionBudget, decodeCondition, encodeCondition } from './rows/condition.ts';
-export { matcherOf, valueMatcherOf } from './rows/matcher.ts';
+export {
+  type FieldReaders,
+  fieldTestOf,
+  matcherOf,
+  type PathCondition,
+  rowTestOf,
+  valueMatcherOf,
+  valueReaders,
+} from './rows/matcher.ts';
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';
 export { PushdownSelection, type RowOrder } from './rows/pushdown-selection.ts';
-export { isFieldPath, RowWorkError, rowWorkLimits } from './rows/row-work.ts';
+export { type Field, RowWorkError, rowWorkLimits } from './rows/row-work.ts';
 export { type GroupTotals, Totals } from './rows/totals.ts';
 export {
   countOnly,
@@ -149,3 +157,9 @@ export {
 } from './timestamp.ts';
 export type { TransactionFate } from './transaction-fate.ts';
 export { fitsTuple, type TuplePart, tupleBehind, tuplePartsFrom, tuplePartsOf, tuplePartText } from './tuple-part.ts';
+export { comparedContent } from './values/content.ts';
+export { asReadFromJson, asWrittenInJson, parseExactJson } from './values/json-digits.ts';
+export { type Comparable, isComparable, type Kind, kindOf, type OrderedTemporal } from './values/kind.ts';
+export { compareValues, identityOf, nanosecondsOf } from './values/order.ts';
+export { fieldAt, isFieldPath, namesOf, pathOf } from './values/path.ts';
+export { compareTimes, type Time, timeOfField, timeOfLimit } from './values/time.ts';

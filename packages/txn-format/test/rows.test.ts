@@ -2,40 +2,21 @@ import { collectionPrefix } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { storedValue } from '../src/entry-value.ts';
-import { compareFields, fieldText, type RowField } from '../src/indexes/index-field.ts';
-import { plainField } from '../src/indexes/index-kind.ts';
+import type { RowField } from '../src/indexes/index-field.ts';
 import { Calendar } from '../src/rows/calendar.ts';
 import { type Condition, decodeCondition, encodeCondition } from '../src/rows/condition.ts';
-import { matcherOf, valueMatcherOf } from '../src/rows/matcher.ts';
+import { matcherOf } from '../src/rows/matcher.ts';
 import { Totals } from '../src/rows/totals.ts';
 import { countOnly, decodeTotalsSpec, encodeTotalsSpec, type TotalsSpec } from '../src/rows/totals-spec.ts';
 import { tupleBehind } from '../src/tuple-part.ts';
 
 const ascending: RowField[] = [
   ...[null, Buffer.of(), Buffer.of(0), '', 'a', 'a\0', 'ab', '\ud800', '\uffff', '😀'],
-  ...[-Infinity, -1.5, 0, 5e-324, 2, Infinity, -3n, 2n, false, true, new Date(-1), new Date(2)],
+  ...[-Infinity, -3n, -1.5, 0, 5e-324, 2, 3n, Infinity, false, true, new Date(-1), new Date(2)],
 ];
 const noKey = Buffer.of();
 const bytesOf = (json: unknown) => Buffer.from(JSON.stringify(json));
 const is = (path: string, ...fields: RowField[]): Condition => ({ op: 'oneOf', path, fields });
-
-test('fields compare as their rows in an index do, also after their way to a store', () => {
-  for (const [at, field] of ascending.entries()) {
-    const matching = (condition: Condition) => {
-      const matches = valueMatcherOf(decodeCondition(encodeCondition(condition)));
-      return ascending.filter((one) => matches({ one }));
-    };
-    const text = fieldText(field, plainField);
-    expect(ascending.filter((one) => fieldText(one, plainField) < text)).toEqual(ascending.slice(0, at));
-    expect(ascending.map((one) => compareFields(one, field))).toEqual(ascending.map((_, n) => Math.sign(n - at)));
-    expect(matching(is('one', field))).toEqual([field]);
-    if (field === null) continue;
-    expect(matching({ op: 'gt', path: 'one', field })).toEqual(ascending.slice(at + 1));
-    expect(matching({ op: 'gte', path: 'one', field })).toEqual(ascending.slice(at));
-    expect(matching({ op: 'lt', path: 'one', field })).toEqual(ascending.slice(1, at));
-    expect(matching({ op: 'lte', path: 'one', field })).toEqual(ascending.slice(1, at + 1));
-  }
-});
 
 test('a stored value that is neither JSON nor structured meets no condition', () => {
   const matches = matcherOf({ op: 'not', of: is('a', 1) });
@@ -72,12 +53,14 @@ test.each([
   [Array(10).fill(0.1), 1],
   [[1e100, 1, -1e100], 1],
   [[1.7e308, 1.7e308, -1.7e308], 1.7e308],
-  [[1.7e308, 1.7e308], Infinity],
+  [[1.7e308, 1.7e308], 2n * BigInt(1.7e308)],
   [[2 ** 53, 1, 5e-324], 2 ** 53 + 2],
-  [[-(2 ** 53), -1], -(2 ** 53)],
+  [[-(2 ** 53), -1], -(2n ** 53n) - 1n],
+  [[2 ** 53 - 1, 2], 2n ** 53n + 1n],
+  [[2 ** 59, 2 ** 59], 2n ** 60n],
   [[1e300, 5e-324, -1e300], 5e-324],
   [[Infinity, -Infinity], Number.NaN],
-  [[1, Number.NaN, '2', null, true], 1],
+  [[1, null, [2, null, 3], new Set([4])], 10],
   [[2n ** 70n, 1n, 2], 2n ** 70n + 3n],
   [[1n, 0.5], 1.5],
 ])('the sum of %s is rounded once', (terms, sum) => {
@@ -148,6 +131,10 @@ test('a time is a Date, milliseconds, or a text of ISO 8601', () => {
     late,
     new Date(late),
     Date.parse(late),
+    BigInt(Date.parse(late)),
+    Temporal.Instant.from(late),
+    Temporal.PlainDate.from('2024-03-01'),
+    '2024-02-29T23:30:00+01:00[Europe/Paris]',
     '2024-03-01',
     '2024-03-01 23:59',
     '2024-02-29T12:00-05:00',
@@ -155,7 +142,7 @@ test('a time is a Date, milliseconds, or a text of ISO 8601', () => {
     '2024-02-29 12:00:00.123456-05',
   ])
     expect(calendar.dayOf(time)).toBe('2024-03-01');
-  for (const time of ['2024-02-30', '2024-03-01T25:00', 'March 1, 2024', 1e18, Number.NaN, null, 5n])
+  for (const time of ['2024-02-30', '2024-03-01T25:00', 'March 1, 2024', 1e18, Number.NaN, null, 10n ** 18n])
     expect(calendar.dayOf(time)).toBeUndefined();
   expect(() => new Calendar('Mars/Olympus')).toThrow('expected a time zone');
 });

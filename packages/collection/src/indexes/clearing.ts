@@ -58,6 +58,7 @@ function refuseEmptyLimits(condition: Condition): void {
       return;
     case 'not':
     case 'has':
+    case 'record':
       refuseEmptyLimits(condition.of);
       return;
     case 'oneOf':

@@ -362,6 +362,7 @@ export function limitsIn(condition: Condition, withValues = false): Limit[] {
       return kinds.length === 0 ? [] : [{ name: 'a value', path: condition.path, kinds }];
     }
     case 'has':
+    case 'record':
     case 'startsWith':
       return [];
     default:

@@ -1,7 +1,6 @@
 // What a patch does to a value. Leaders and clients apply the same function, so that every way of committing gives the same result.
-import { types } from 'node:util';
 import type { kvrpcpb } from '@flotilla/protocol';
-import { isFieldPath, namesOf } from '../rows/row-work.ts';
+import { isFieldPath, isRecord, namesOf, pathOf } from '../values/path.ts';
 import { isNumberText } from './number-text.ts';
 
 /** An amount that is added to the number at a path, with the bounds of the result. The empty path is the value itself. */
@@ -61,7 +60,7 @@ export function applyPatch(present: unknown, patch: Patch, checksBounds = true):
     if (refusal !== undefined) return refusal;
   }
   for (const path of remove ?? []) {
-    const names = [...namesOf(path)];
+    const names = namesOf(path);
     const last = names.pop() as string;
     let holder: unknown = value;
     for (const [at, name] of names.entries()) {
@@ -130,14 +129,11 @@ function fieldOf(holder: unknown, name: string): unknown {
 }
 
 function hasFields(value: unknown): value is Holder {
-  if (typeof value !== 'object' || value === null) return false;
-  if (Object.getPrototypeOf(value) === Object.prototype) return true;
-  const isCollection = types.isMap(value) || types.isSet(value) || ArrayBuffer.isView(value);
-  return !(isCollection || types.isDate(value) || types.isRegExp(value) || isNumberText(value));
+  return Array.isArray(value) || (isRecord(value) && !isNumberText(value));
 }
 
 function fieldTextUpTo(names: readonly string[], at: number): string {
-  return fieldText(names.slice(0, at + 1).join('.'));
+  return fieldText(pathOf(names.slice(0, at + 1)));
 }
 
 function fieldText(path: string): string {

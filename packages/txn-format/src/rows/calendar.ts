@@ -1,12 +1,10 @@
 // The day on which a time falls in a named zone.
-import { types } from 'node:util';
+import { hasOrdinaryYear, timeOfField } from '../values/time.ts';
 import { RowWorkError } from './row-work.ts';
 
 const dayMs = 86_400_000;
-/** The times whose year has four digits in every zone. */
-const firstMs = Date.parse('0000-01-02T00:00Z');
-const lastMs = Date.parse('9999-12-30T00:00Z');
-const isoTime = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(?:(Z)|([+-]\d\d)(?::?(\d\d))?)?)?$/;
+const firstDayMs = Date.parse('0000-01-01T00:00Z');
+const endOfDaysMs = Date.parse('9999-12-31T24:00Z');
 const offsetText = /([+\u2212-])(\d\d):(\d\d)(?::(\d\d))?$/;
 const maxRemembered = 65_536;
 
@@ -26,26 +24,17 @@ export class Calendar {
     }
   }
 
-  /** The day, as `2024-03-31`, of a Date, of Unix milliseconds or of a text of ISO 8601. A text without an offset is a time of this zone. */
-  dayOf(time: unknown): string | undefined {
-    if (typeof time === 'string') return this.#dayOfText(time);
-    const ms = typeof time === 'number' || types.isDate(time) ? Math.floor(Number(time)) : Number.NaN;
-    if (!(ms >= firstMs && ms <= lastMs)) return undefined;
+  /** The day, as `2024-03-31`, of a field that is a time. A time without an offset is one of this zone. */
+  dayOf(field: unknown): string | undefined {
+    const time = timeOfField(field);
+    if (time === undefined) return undefined;
+    const { isLocal, ms } = time;
+    if (isLocal) return ms >= firstDayMs && ms < endOfDaysMs ? this.#nameOfDay(Math.floor(ms / dayMs)) : undefined;
+    if (!hasOrdinaryYear(ms)) return undefined;
     const day = Math.floor(ms / dayMs);
     const before = this.#offsetAtMidnight(day);
     const offsetMs = before === this.#offsetAtMidnight(day + 1) ? before : this.#offsetAt(ms);
     return this.#nameOfDay(Math.floor((ms + offsetMs) / dayMs));
-  }
-
-  #dayOfText(text: string): string | undefined {
-    const [, day, time = '00:00', utc, hours, minutes = '00'] = isoTime.exec(text) ?? [];
-    // PostgreSQL writes `+01`, and `strftime` `+0100`.
-    const offset = hours === undefined ? utc : `${hours}:${minutes}`;
-    const midnightMs = day === undefined ? Number.NaN : Date.parse(day);
-    // `Date.parse` takes the 30th of February.
-    if (Number.isNaN(midnightMs) || this.#nameOfDay(midnightMs / dayMs) !== day) return undefined;
-    const ms = Date.parse(`${day}T${time}${offset ?? 'Z'}`);
-    return offset === undefined && !Number.isNaN(ms) ? day : this.dayOf(ms);
   }
 
   #offsetAt(ms: number): number {

@@ -1,16 +1,25 @@
 // A condition on the value of an entry, as data. It travels as the JSON of these objects, with fields as `row-work.ts` writes them.
 import { types } from 'node:util';
-import type { IndexPart, RowField } from '../indexes/index-field.ts';
 import { also, list, valid } from '../record-rules.ts';
-import { decodedJson, encodedJson, fieldAsJson, fieldRule, pathRule, RowWorkError, rowWorkLimits } from './row-work.ts';
+import type { Comparable } from '../values/kind.ts';
+import {
+  decodedJson,
+  encodedJson,
+  type Field,
+  fieldAsJson,
+  fieldRule,
+  pathRule,
+  RowWorkError,
+  rowWorkLimits,
+} from './row-work.ts';
 
-/** An empty path stands for the value itself. Inside `has`, paths begin at an element. */
+/** An empty path stands for the value itself. Inside `has`, paths begin at an element. `record` holds for an object that meets `of`. */
 export type Condition =
   | { readonly op: 'all' | 'any'; readonly of: readonly Condition[] }
   | { readonly op: 'not'; readonly of: Condition }
-  | { readonly op: 'has'; readonly path: string; readonly of: Condition }
-  | { readonly op: 'oneOf'; readonly path: string; readonly fields: readonly RowField[] }
-  | { readonly op: 'gt' | 'gte' | 'lt' | 'lte'; readonly path: string; readonly field: IndexPart }
+  | { readonly op: 'has' | 'record'; readonly path: string; readonly of: Condition }
+  | { readonly op: 'oneOf'; readonly path: string; readonly fields: readonly Field[] }
+  | { readonly op: 'gt' | 'gte' | 'lt' | 'lte'; readonly path: string; readonly field: Comparable }
   | { readonly op: 'startsWith'; readonly path: string; readonly field: string };
 
 const fieldsRule = list(Number.POSITIVE_INFINITY, fieldRule);
@@ -36,7 +45,7 @@ export class ConditionBudget {
   }
 
   /** Takes a field that an operator compares with. Only the encoded condition tells the exact size. @throws {RowWorkError} */
-  takeField(field: RowField): void {
+  takeField(field: Field): void {
     this.#bytes += bytesPerField + (typeof field === 'string' || types.isUint8Array(field) ? field.length : 0);
     if (this.#bytes > rowWorkLimits.conditionBytes)
       throw new RowWorkError(`where: at least ${this.#bytes} bytes, the limit is ${rowWorkLimits.conditionBytes}`);
@@ -54,6 +63,7 @@ export function encodeCondition(condition: Condition): Uint8Array {
         return { ...one, of: one.of.map((inner) => jsonOf(inner, depth + 1)) };
       case 'not':
       case 'has':
+      case 'record':
         return { ...one, of: jsonOf(one.of, depth + 1) };
       case 'oneOf':
         return { ...one, fields: one.fields.map(fieldAsJson) };
@@ -77,6 +87,7 @@ export function decodeCondition(bytes: Uint8Array): Condition {
       case 'not':
         return { op, of: conditionIn(of, depth + 1) };
       case 'has':
+      case 'record':
         return { op, path: pathRule(path), of: conditionIn(of, depth + 1) };
       case 'oneOf':
         return { op, path: pathRule(path), fields: fieldsRule(fields) };
@@ -84,7 +95,7 @@ export function decodeCondition(bytes: Uint8Array): Condition {
       case 'gte':
       case 'lt':
       case 'lte':
-        return { op, path: pathRule(path), field: partRule(field) as IndexPart };
+        return { op, path: pathRule(path), field: partRule(field) as Comparable };
       case 'startsWith':
         return { op, path: pathRule(path), field: stringRule(field) as string };
       default:

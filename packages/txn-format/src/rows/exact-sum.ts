@@ -1,4 +1,6 @@
 import { also, list, type RecordRule, record, text, valid } from '../record-rules.ts';
+import { asWrittenInJson } from '../values/json-digits.ts';
+import { compareWithin } from '../values/order.ts';
 
 /** An `ExactSum` as JSON can hold it. */
 export interface SumState {
@@ -39,11 +41,11 @@ export class ExactSum {
   #infinite = 0;
   #bigints: bigint | undefined;
 
-  /** Leaves out NaN, as an index does. */
+  /** The term is not NaN. */
   add(term: number): void {
     if (Math.abs(term) < firstLarge) this.#addPart(term);
     else if (Number.isFinite(term)) this.#large += BigInt(term);
-    else if (!Number.isNaN(term)) this.#infinite += term;
+    else this.#infinite += term;
   }
 
   addBigint(term: bigint): void {
@@ -62,16 +64,22 @@ export class ExactSum {
     return { parts: this.#parts, large: String(this.#large), infinite: String(this.#infinite), bigints };
   }
 
-  /** A bigint if a term was one and the sum is whole. Otherwise the nearest number. */
+  /** A whole sum is exact: a bigint if a term was one, or if no number has its value and its digits. Any other is the nearest number. */
   total(): number | bigint {
     if (this.#infinite !== 0) return this.#infinite;
-    if (this.#bigints === undefined && this.#large === 0n && this.#parts.length < 2) return this.#parts[0] ?? 0;
+    if (this.#bigints === undefined && this.#large === 0n && this.#parts.length < 2) {
+      const [only = 0] = this.#parts;
+      if (Math.abs(only) < firstLarge) return only;
+    }
     const shift = BigInt(fractionBits);
     let units = (this.#large + (this.#bigints ?? 0n)) << shift;
     for (const part of this.#parts) units += unitsOf(part);
     const isWhole = BigInt.asUintN(fractionBits, units) === 0n;
-    if (this.#bigints !== undefined && isWhole) return units >> shift;
-    return units < 0n ? -nearestNumber(-units) : nearestNumber(units);
+    const nearest = units < 0n ? -nearestNumber(-units) : nearestNumber(units);
+    if (!isWhole) return nearest;
+    const whole = units >> shift;
+    const isExact = compareWithin('number', whole, nearest) === 0 && asWrittenInJson(nearest) === nearest;
+    return this.#bigints === undefined && isExact ? nearest : whole;
   }
 
   #addPart(term: number): void {

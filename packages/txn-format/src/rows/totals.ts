@@ -2,43 +2,47 @@
 import { types } from 'node:util';
 import { reservedStart } from '@flotilla/region';
 import { contentStartOf } from '../entry-value.ts';
-import {
-  compareFields,
-  decodedContent,
-  type FieldPath,
-  fieldText,
-  isIndexPart,
-  type RowField,
-  valueAt,
-} from '../indexes/index-field.ts';
-import { plainField } from '../indexes/index-kind.ts';
 import { also, count, list, type RecordRule, record } from '../record-rules.ts';
-import { fitsTuple, tuplePartsFrom } from '../tuple-part.ts';
+import { shownTransactionalKey } from '../shown-key.ts';
+import { tuplePartsFrom } from '../tuple-part.ts';
+import { comparedContent } from '../values/content.ts';
+import { isComparable, kindOf } from '../values/kind.ts';
+import { compareValues, identityOf } from '../values/order.ts';
 import { Calendar } from './calendar.ts';
 import type { Condition } from './condition.ts';
 import { ExactSum, type SumState, sumRule } from './exact-sum.ts';
-import { valueMatcherOf } from './matcher.ts';
-import { decodedJson, encodedJson, fieldAsJson, fieldRule, namesOf, RowWorkError, rowWorkLimits } from './row-work.ts';
+import { type FieldReaders, valueMatcherOf, valueReaders } from './matcher.ts';
+import {
+  decodedJson,
+  encodedJson,
+  type Field,
+  fieldAsJson,
+  fieldRule,
+  RowWorkError,
+  rowWorkLimits,
+} from './row-work.ts';
 import type { Grouping, TotalsSpec } from './totals-spec.ts';
 
 /** The totals of one group, in the order of the specification's lists. Null stands for what no entry has. */
 export interface GroupTotals<Sum = number | bigint> {
-  readonly group: readonly RowField[];
+  readonly group: readonly Field[];
   readonly count: number;
   readonly sum: readonly Sum[];
-  readonly min: readonly RowField[];
-  readonly max: readonly RowField[];
+  readonly min: readonly Field[];
+  readonly max: readonly Field[];
 }
 
 type GroupState = GroupTotals<SumState>;
 
 interface Group extends GroupTotals<ExactSum> {
+  readonly group: Field[];
   count: number;
-  readonly min: RowField[];
-  readonly max: RowField[];
+  readonly min: Field[];
+  readonly max: Field[];
 }
 
-type GroupReader = (key: Uint8Array, value: unknown) => RowField;
+/** Takes a row, with the stored key of its entry. */
+type RowCall<Row, Result> = (key: Uint8Array, row: Row) => Result;
 
 /** JSON may take six bytes for one of a field, and the sums come on top. */
 const maxEncodedBytes = 8 * rowWorkLimits.totalsBytes;
@@ -55,11 +59,8 @@ export class Totals {
   /** Whether `add` looks at the keys. */
   readonly needsKeys: boolean;
   readonly #matches: ((value: unknown) => boolean) | undefined;
-  readonly #sum: readonly FieldPath[];
-  readonly #min: readonly FieldPath[];
-  readonly #max: readonly FieldPath[];
-  readonly #groupBy: readonly GroupReader[];
-  /** By the texts of their fields, which sort as an index would. */
+  readonly #addValue: RowCall<unknown, void>;
+  /** By the identities of their fields. */
   readonly #groups = new Map<string, Group>();
   /** The group of all entries, if there are no groupings. */
   readonly #only: Group | undefined;
@@ -77,11 +78,8 @@ export class Totals {
       sum.length + min.length + max.length > 0 ||
       groupBy.some(({ of }) => typeof of === 'string');
     this.#matches = where && valueMatcherOf(where);
-    this.#sum = sum.map(namesOf);
-    this.#min = min.map(namesOf);
-    this.#max = max.map(namesOf);
-    this.#groupBy = groupBy.map(readerOf);
     this.#only = groupBy.length === 0 ? this.#groupOf([]) : undefined;
+    this.#addValue = this.adderOf(valueReaders);
   }
 
   /** Whether the number of entries is all that is needed, so that `addCount` serves. */
@@ -96,25 +94,40 @@ export class Totals {
     return entries;
   }
 
-  /** Adds an entry by its stored key and value, if it meets the condition. Keeps neither. @throws {RowWorkError} at a limit. */
+  /** Adds an entry by its stored key and value, if it meets the condition. Keeps neither. @throws {RowWorkError} at a limit, and for a term that is no number. */
   add(key: Uint8Array, stored: Uint8Array): void {
-    this.addDecoded(key, this.needsValues ? decodedContent(stored, contentStartOf(stored)) : undefined);
+    this.addDecoded(key, this.needsValues ? comparedContent(stored, contentStartOf(stored)) : undefined);
   }
 
   /** As `add`, for a value that is decoded already. */
   addDecoded(key: Uint8Array, value: unknown): void {
-    if (this.#matches?.(value) === false) return;
-    const group = this.#only ?? this.#groupOf(this.#groupBy.map((read) => read(key, value)));
-    group.count += 1;
-    for (let at = 0; at < this.#sum.length; at += 1) {
-      const term = valueAt(value, this.#sum[at] as FieldPath);
-      if (typeof term === 'number') group.sum[at]?.add(term);
-      else if (typeof term === 'bigint' && fitsTuple(term)) group.sum[at]?.addBigint(term);
-    }
-    for (let at = 0; at < this.#min.length; at += 1)
-      this.#keepExtreme(group.min, at, fieldOf(valueAt(value, this.#min[at] as FieldPath)), -1);
-    for (let at = 0; at < this.#max.length; at += 1)
-      this.#keepExtreme(group.max, at, fieldOf(valueAt(value, this.#max[at] as FieldPath)), 1);
+    if (this.#matches?.(value) !== false) this.#addValue(key, value);
+  }
+
+  /** Makes the function that adds a row which has met the condition. It throws as `add` does. */
+  adderOf<Row>(readerOf: FieldReaders<Row>): RowCall<Row, void> {
+    const { groupBy, max, min, sum } = this.spec;
+    const groupReaders = groupBy.map((grouping) => groupReaderOf(grouping, readerOf));
+    const takerOf = (path: string, take: (group: Group, field: unknown, key: Uint8Array) => void) => {
+      const read = readerOf(path);
+      return (group: Group, key: Uint8Array, row: Row): void => {
+        const found = read(row);
+        if (Array.isArray(found)) for (const element of found) take(group, element, key);
+        else take(group, found, key);
+      };
+    };
+    const takers = [
+      ...sum.map((path, at) =>
+        takerOf(path, (group, term, key) => addTerm(group.sum[at] as ExactSum, term, path, key)),
+      ),
+      ...min.map((path, at) => takerOf(path, (group, field) => this.#keepExtreme(group.min, at, fieldOf(field), -1))),
+      ...max.map((path, at) => takerOf(path, (group, field) => this.#keepExtreme(group.max, at, fieldOf(field), 1))),
+    ];
+    return (key, row) => {
+      const group = this.#only ?? this.#groupOf(groupReaders.map((read) => read(key, row)));
+      group.count += 1;
+      for (const take of takers) take(group, key, row);
+    };
   }
 
   /** Adds entries of which neither the keys nor the values are needed. */
@@ -138,11 +151,11 @@ export class Totals {
   /** Adds the totals of other entries, which have the same specification. @throws {RowWorkError} at a limit, and for other bytes. */
   merge(encoded: Uint8Array): void {
     const stateRule = record<GroupState>({
-      group: oneForEach(this.#groupBy, fieldRule),
+      group: oneForEach(this.spec.groupBy, fieldRule),
       count,
-      sum: oneForEach(this.#sum, sumRule),
-      min: oneForEach(this.#min, fieldRule),
-      max: oneForEach(this.#max, fieldRule),
+      sum: oneForEach(this.spec.sum, sumRule),
+      min: oneForEach(this.spec.min, fieldRule),
+      max: oneForEach(this.spec.max, fieldRule),
     });
     for (const state of decodedJson('aggregate', encoded, maxEncodedBytes, list(rowWorkLimits.groups, stateRule))) {
       const group = this.#groupOf(state.group);
@@ -153,30 +166,47 @@ export class Totals {
     }
   }
 
-  /** In the order of an index on the groupings. Without groupings there is exactly one, also of no entries. */
+  /** In the order of their fields. Without groupings there is exactly one, also of no entries. */
   groups(): GroupTotals[] {
-    return [...this.#groups]
-      .sort(([left], [right]) => (left < right ? -1 : 1))
-      .map(([, group]) => ({ ...group, sum: group.sum.map((one) => one.total()) }));
+    return [...this.#groups.values()]
+      .sort((left, right) =>
+        left.group.reduce<number>((order, field, at) => order || compareValues(field, right.group[at]), 0),
+      )
+      .map((group) => ({ ...group, sum: group.sum.map((one) => one.total()) }));
   }
 
-  #groupOf(fields: readonly RowField[]): Group {
+  #groupOf(fields: readonly Field[]): Group {
     let name = '';
-    for (const field of fields) name += fieldText(field, plainField);
+    for (const field of fields) {
+      const identity = identityOf(field);
+      name = fields.length === 1 ? identity : `${name}${identity.length} ${identity}`;
+    }
     const known = this.#groups.get(name);
-    if (known !== undefined) return known;
+    if (known !== undefined) {
+      for (let at = 0; at < fields.length; at += 1)
+        if (standsFor(fields[at] as Field, known.group[at] as Field)) known.group[at] = fields[at] as Field;
+      return known;
+    }
     if (this.#groups.size >= rowWorkLimits.groups)
       throw new RowWorkError(`groupBy: more than ${rowWorkLimits.groups} groups; narrow the range or the condition`);
     for (const field of fields) this.#hold(sizeOf(field));
-    const sum = this.#sum.map(() => new ExactSum());
-    const group = { group: fields, count: 0, sum, min: this.#min.map(() => null), max: this.#max.map(() => null) };
+    const sum = this.spec.sum.map(() => new ExactSum());
+    const group = {
+      group: [...fields],
+      count: 0,
+      sum,
+      min: this.spec.min.map(() => null),
+      max: this.spec.max.map(() => null),
+    };
     this.#groups.set(name, group);
     return group;
   }
 
-  #keepExtreme(extremes: RowField[], at: number, field: RowField, direction: 1 | -1): void {
-    const kept = extremes[at] as RowField;
-    if (field === null || (kept !== null && compareFields(field, kept) * direction <= 0)) return;
+  #keepExtreme(extremes: Field[], at: number, field: Field, direction: 1 | -1): void {
+    const kept = extremes[at] as Field;
+    if (field === null) return;
+    const order = kept === null ? 1 : compareValues(field, kept) * direction;
+    if (order < 0 || (order === 0 && !standsFor(field, kept))) return;
     extremes[at] = field;
     this.#hold(sizeOf(field) - sizeOf(kept));
   }
@@ -190,15 +220,41 @@ export class Totals {
   }
 }
 
-function readerOf(grouping: Grouping): GroupReader {
+/** Null counts as a missing field, as in SQL. */
+function addTerm(sum: ExactSum, term: unknown, path: string, key: Uint8Array): void {
+  if (kindOf(term) === 'number') {
+    if (typeof term === 'bigint') sum.addBigint(term);
+    else sum.add(term as number);
+  } else if (term !== undefined && term !== null) {
+    const field = path === '' ? 'the value' : `the field ${JSON.stringify(path)}`;
+    const advice = 'store a number, or leave such entries out with a condition such as gte(-Infinity)';
+    throw new RowWorkError(`sum: ${field} of ${shownTransactionalKey(key)} is ${describedTerm(term)}; ${advice}`);
+  }
+}
+
+/** Says nothing of the content, since errors are logged. */
+function describedTerm(term: unknown): string {
+  if (typeof term === 'number') return 'NaN';
+  if (typeof term === 'bigint') return 'a bigint of more than 255 bytes';
+  return `${typeof term === 'object' ? 'an' : 'a'} ${typeof term}, and no number`;
+}
+
+/** Of equal fields, such as 5 and 5n, always the same one is given, so that the order of the entries does not show. */
+function standsFor(field: Field, equal: Field): boolean {
+  if (typeof field !== 'object' || field === null) return typeof field === 'number' && typeof equal === 'bigint';
+  if (types.isUint8Array(field) || types.isDate(equal)) return false;
+  return types.isDate(field) || fieldAsJson(field).join() < fieldAsJson(equal).join();
+}
+
+function groupReaderOf<Row>(grouping: Grouping, readerOf: FieldReaders<Row>): RowCall<Row, Field> {
   const { of } = grouping;
-  const names = typeof of === 'string' ? namesOf(of) : [];
-  const read = (key: Uint8Array, value: unknown) =>
-    typeof of === 'string' ? valueAt(value, names) : tuplePartsFrom(key, ownKeyStartOf(key))?.[of];
-  if (grouping.by === 'value') return (key, value) => fieldOf(read(key, value));
+  const readField = typeof of === 'string' ? readerOf(of) : undefined;
+  const read: RowCall<Row, unknown> = (key, row) =>
+    readField === undefined ? tuplePartsFrom(key, ownKeyStartOf(key))?.[of as number] : readField(row);
+  if (grouping.by === 'value') return (key, row) => fieldOf(read(key, row));
   const calendar = new Calendar(grouping.timeZone);
   const length = grouping.by === 'day' ? 'YYYY-MM-DD'.length : 'YYYY-MM'.length;
-  return (key, value) => calendar.dayOf(read(key, value))?.slice(0, length) ?? null;
+  return (key, row) => calendar.dayOf(read(key, row))?.slice(0, length) ?? null;
 }
 
 /** The collection's name ends with the first byte ff behind the reserved ones. */
@@ -206,13 +262,13 @@ function ownKeyStartOf(key: Uint8Array): number {
   return key.indexOf(0xff, reservedStart.length) + 1;
 }
 
-/** Null for what an index cannot hold. An index has one zero. */
-function fieldOf(found: unknown): RowField {
+/** Null for what has no kind. There is one zero. */
+function fieldOf(found: unknown): Field {
   if (found === 0) return 0;
-  return isIndexPart(found) ? found : null;
+  return isComparable(found) ? found : null;
 }
 
-function sizeOf(field: RowField): number {
+function sizeOf(field: Field): number {
   return typeof field === 'string' || types.isUint8Array(field) ? Buffer.byteLength(field) : 0;
 }
 
