@@ -83,7 +83,8 @@ test.each([1, 2, 3])('totals are those of a plain model, however the entries are
     part: random.integer(0, 3),
     kind: pick(),
     x: pick(),
-    units: BigInt(random.integer(-1e6, 1e6)) << BigInt(random.integer(0, 120)),
+    // The sums need more bits than a number has, and stay below 2^53, from where whole ones are bigints.
+    units: BigInt(random.integer(-1e6, 1e6)) << BigInt(random.integer(0, 85)),
   }));
   const parts = [0, 1, 2].map(() => new Totals(spec, { op: 'not', of: is('x', 'a') }));
   for (const { kind, part, units, x } of entries) {
