@@ -4,12 +4,8 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig, type Plugin } from 'vitest/config';
 
 const busyLoops = fileURLToPath(new URL('tools/dev/src/busy-loops.mjs', import.meta.url));
-const failureReporter = fileURLToPath(new URL('tools/dev/src/failure-reporter.mjs', import.meta.url));
 const platformSkips = fileURLToPath(new URL('tools/dev/src/platform-skips.mjs', import.meta.url));
 const propertySeed = fileURLToPath(new URL('tools/dev/src/property-seed.mjs', import.meta.url));
-
-/** `npm test` has several runs at a time, and gives each a folder. */
-const reports = process.env['FLOTILLA_TEST_REPORTS'] ?? '.reports';
 
 /** Where the compiler writes a project's modules; `undefined` for a project that is not compiled. */
 function outputFolderOf(project: string): string | undefined {
@@ -54,11 +50,6 @@ export default defineConfig({
       propertySeed,
       ...(process.platform === 'linux' ? [] : [platformSkips]),
       ...(process.env['FLOTILLA_BUSY_LOOPS'] === undefined ? [] : [busyLoops]),
-    ],
-    reporters: [
-      'default',
-      ['json', { outputFile: join(reports, 'vitest.json') }],
-      [failureReporter, { folder: reports }],
     ],
     // The files of a run share the modules that one process has loaded: loading them for each file costs more than most tests.
     isolate: false,

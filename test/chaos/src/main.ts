@@ -14,7 +14,6 @@ import { commitSeed } from './commit-seed.ts';
 import { everythingUsage, parseEverythingOptions } from './everything/everything-options.ts';
 import { runEverything } from './everything/everything-run.ts';
 import { reportRun } from './judge/report.ts';
-import { writeSummary } from './judge/summary-file.ts';
 import {
   largeRequestsUsage,
   parseLargeRequestsOptions,
@@ -145,13 +144,11 @@ async function runHere(options: ChaosOptions, isolationProblem: string | undefin
     isKept = options.isKept || report.failed > 0;
     if (isKept) await world.keep();
     for (const line of report.lines) say(line);
-    writeSummary(options.summaryPath, report);
     process.exitCode = report.failed === 0 ? 0 : 1;
   } catch (error) {
     isKept = options.isKept || !stopping.signal.aborted;
     say(`the run failed: ${error instanceof Error ? error.stack : String(error)}`);
     say('0 passed, 1 failed');
-    writeSummary(options.summaryPath, { passed: 0, failed: 1 });
     process.exitCode = 70;
   } finally {
     world.close(isKept);

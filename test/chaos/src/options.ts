@@ -15,7 +15,6 @@ export interface ChaosOptions {
   /** Where the history goes. */
   readonly historyPath: string;
   /** A file that takes `{"passed": N, "failed": M}`. */
-  readonly summaryPath: string | undefined;
 }
 
 /** The parsed command line, or its errors. */
@@ -46,7 +45,6 @@ The subcommands archive, busy, everything, large-requests, life, partitions and 
   --seed S           draws the faults and what the clients do (the commit's seed, which is printed)
   --faults LIST      kinds of faults, by commas (all that this machine allows)
   --history FILE     where the history goes, as NDJSON (a file in the temporary directory)
-  --summary-file F   where {"passed": N, "failed": M} goes
   --keep             keeps logs and data even when everything passed
   --help             this
 
@@ -69,7 +67,6 @@ export function parseOptions(args: readonly string[], defaults: OptionDefaults):
         seed: { type: 'string', default: String(defaults.seed) },
         faults: { type: 'string', default: allFaultKinds.join(',') },
         history: { type: 'string' },
-        'summary-file': { type: 'string' },
         keep: { type: 'boolean', default: false },
         help: { type: 'boolean', default: false },
       },
@@ -94,10 +91,9 @@ export function parseOptions(args: readonly string[], defaults: OptionDefaults):
   const faults = parseFaults(String(values['faults']), complaints);
   if (complaints.length > 0) return { type: 'invalid', complaints };
   const historyPath = (values['history'] as string | undefined) ?? defaults.historyPathOf(seed);
-  const summaryPath = values['summary-file'] as string | undefined;
   return {
     type: 'run',
-    options: { minutes, nodes, terminals, seed, faults, historyPath, summaryPath, isKept: values['keep'] === true },
+    options: { minutes, nodes, terminals, seed, faults, historyPath, isKept: values['keep'] === true },
   };
 }
 

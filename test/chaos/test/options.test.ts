@@ -24,19 +24,17 @@ it('runs two minutes of four nodes with every fault unless told otherwise', () =
     faults: allFaultKinds,
     isKept: false,
     historyPath: 'history-99',
-    summaryPath: undefined,
   });
 });
 
 it('takes what it is told', () => {
-  const args = ['--minutes', '0.5', '--nodes', '5', '--seed', '7', '--keep', '--history', 'a', '--summary-file', 'b'];
+  const args = ['--minutes', '0.5', '--nodes', '5', '--seed', '7', '--keep', '--history', 'a'];
   expect(options(...args)).toMatchObject({
     minutes: 0.5,
     nodes: 5,
     seed: 7,
     isKept: true,
     historyPath: 'a',
-    summaryPath: 'b',
   });
   expect(options('--seed', '7').historyPath).toBe('history-7');
 });

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { CoverageReport } from './coverage-report.ts';
-import { explore, type SeedListener } from './exploration.ts';
+import { explore } from './exploration.ts';
 import {
   exploreUsage,
   parseExploreOptions,
@@ -11,7 +11,7 @@ import {
 } from './options.ts';
 import { playSeed } from './play-seed.ts';
 import { playSeeds } from './seed-pool.ts';
-import { print, printFailure, printVerdict } from './seed-report.ts';
+import { print, printFailure } from './seed-report.ts';
 import type { SeedTask } from './seed-thread.ts';
 
 /** Aborts at Ctrl-C. The listeners stay, because npm passes on the signal that the terminal has already sent to both. */
@@ -43,7 +43,6 @@ async function runSeeds(options: SimOptions): Promise<number> {
       failed.push(outcome.seed);
       printFailure(outcome, task, options);
     }
-    if (options.printsVerdicts === true) printVerdict(outcome, task);
     if (played.size % 25 === 0)
       print(`${played.size} of ${seeds} seeds, ${failed.length} failed, ${speed(virtualMs, startedAt)}`);
   });
@@ -119,6 +118,6 @@ export function simCommand(args: readonly string[]): Promise<number> {
 }
 
 /** `npm run explore`; answers the exit code. */
-export function exploreCommand(args: readonly string[], onSeed?: SeedListener): Promise<number> {
-  return obey(args, exploreUsage, () => explore(parseExploreOptions(args), interruption(), onSeed));
+export function exploreCommand(args: readonly string[]): Promise<number> {
+  return obey(args, exploreUsage, () => explore(parseExploreOptions(args), interruption()));
 }

@@ -1,13 +1,10 @@
-import { defaultSeedSeconds, type ExploreOptions } from './options.ts';
+import type { ExploreOptions } from './options.ts';
 import { lowerPriority } from './priority.ts';
 import { playSeeds } from './seed-pool.ts';
-import { print, printFailure, replayCommand, type SeedVerdict, verdictOf } from './seed-report.ts';
+import { print, printFailure, replayCommand } from './seed-report.ts';
 import type { SeedTask } from './seed-thread.ts';
 
 const progressEveryMs = 15_000;
-
-/** Hears of each seed that has been played under the default limit of time. */
-export type SeedListener = (verdict: SeedVerdict) => void;
 
 /** One seed of each profile, then the next seed of each, for as long as `hasTime` says so. */
 export function* seedsInRounds(profiles: readonly string[], from: number, hasTime: () => boolean): Generator<SeedTask> {
@@ -23,8 +20,8 @@ export function* seedsInRounds(profiles: readonly string[], from: number, hasTim
  * Plays seeds of the profiles in turn until the time is over or `signal` aborts; answers the exit code. The seeds that are under way
  * when the time is over are played to their end, so that one which hangs is still reported.
  */
-export async function explore(options: ExploreOptions, signal: AbortSignal, onSeed?: SeedListener): Promise<number> {
-  const { profiles, from, minutes, jobs, nice } = options;
+export async function explore(options: ExploreOptions, signal: AbortSignal): Promise<number> {
+  const { profiles, from, minutes, seeds, jobs, nice } = options;
   lowerPriority(nice);
   const startedAt = performance.now();
   const elapsedMs = (): number => performance.now() - startedAt;
@@ -32,18 +29,20 @@ export async function explore(options: ExploreOptions, signal: AbortSignal, onSe
   const played = new Map(profiles.map((profile) => [profile, 0]));
   const failed: SeedTask[] = [];
   let passed = 0;
-  print(`exploring for ${clock(totalMs)} from seed ${from}; profiles: ${profiles.length}, threads: ${jobs}`);
+  const extent = seeds === undefined ? clock(totalMs) : `${seeds} rounds`;
+  print(`exploring for ${extent} from seed ${from}; profiles: ${profiles.length}, threads: ${jobs}`);
   const progress = setInterval(
-    () => print(`${clock(elapsedMs())} of ${clock(totalMs)}: ${passed + failed.length} seeds, ${failed.length} failed`),
+    () => print(`${clock(elapsedMs())} of ${extent}: ${passed + failed.length} seeds, ${failed.length} failed`),
     progressEveryMs,
   );
-  const tasks = seedsInRounds(profiles, from, () => elapsedMs() < totalMs);
+  const tasks = seedsInRounds(profiles, from, () => seeds !== undefined || elapsedMs() < totalMs).take(
+    (seeds ?? Number.POSITIVE_INFINITY) * profiles.length,
+  );
   await playSeeds(tasks, options, signal, (outcome, task) => {
     played.set(task.profile, (played.get(task.profile) ?? 0) + 1);
     if (outcome.failure === undefined) passed += 1;
     else failed.push(task);
     printFailure(outcome, task, options);
-    if (options.seedSeconds === defaultSeedSeconds) onSeed?.(verdictOf(outcome, task));
   }).finally(() => clearInterval(progress));
 
   if (signal.aborted) print(`interrupted after ${clock(elapsedMs())}`);

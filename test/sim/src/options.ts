@@ -10,8 +10,6 @@ export interface SimOptions extends PoolOptions {
   readonly seeds: number;
   readonly profile: string;
   readonly printsTraceHash: boolean;
-  /** Whether each seed's verdict is printed as a line of JSON, which the release check records. */
-  readonly printsVerdicts?: boolean | undefined;
   /** Where to write what the clients of a single seed did and saw. */
   readonly historyFile?: string | undefined;
 }
@@ -19,6 +17,8 @@ export interface SimOptions extends PoolOptions {
 /** The options of `npm run explore`. */
 export interface ExploreOptions extends PoolOptions {
   readonly minutes: number;
+  /** So many seeds of each profile, however long they take. */
+  readonly seeds?: number | undefined;
   readonly profiles: readonly string[];
   /** The first seed of each profile. */
   readonly from: number;
@@ -39,13 +39,14 @@ const freshSeeds = { from: 1_000_000, end: 2_000_000_000 };
 const maxJobs = 256;
 const profileList = `profiles: ${Object.keys(profiles).join(', ')}`;
 
-export const usage = `usage: npm run sim -- --seeds N [--from S] [--profile NAME] [--jobs N] [--seed-seconds N] [--verdicts]
+export const usage = `usage: npm run sim -- --seeds N [--from S] [--profile NAME] [--jobs N] [--seed-seconds N]
        npm run sim -- --seed S [--profile NAME] [--trace-hash] [--history FILE]
 ${profileList}`;
 
 export const exploreUsage = `usage: npm run explore -- [options]
 Plays fresh seeds of the simulation's profiles in turn, and prints for each failure the command that repeats it.
   --minutes N               how long to begin new seeds, such as 0.5 or 480 (default: 10)
+  --seeds N                 so many seeds of each profile, in the place of --minutes
   --profile NAME[,NAME...]  only these profiles (default: all)
   --from S                  the first seed of each profile (default: drawn at random)
   --jobs N                  threads that play seeds at once (default: one for each core)
@@ -61,10 +62,10 @@ const sharedFlags = { from: text, profile: text, jobs: text, 'seed-seconds': tex
 
 /** @throws {SimOptionsError} with code `invalidOptions`. */
 export function parseSimOptions(args: readonly string[]): SimOptions {
-  const flags = { ...sharedFlags, seeds: text, seed: text, 'trace-hash': flag, history: text, verdicts: flag };
+  const flags = { ...sharedFlags, seeds: text, seed: text, 'trace-hash': flag, history: text };
   const values = parse(args, flags);
   const profile = knownProfile(values.profile ?? 'swarm');
-  const pool = { ...poolOptions(values), printsVerdicts: values.verdicts };
+  const pool = poolOptions(values);
   if (values.seed !== undefined) {
     if (values.seeds !== undefined || values.from !== undefined) {
       throw new SimOptionsError('--seed goes without --seeds and --from');
@@ -83,14 +84,16 @@ export function parseSimOptions(args: readonly string[]): SimOptions {
 
 /** @throws {SimOptionsError} with code `invalidOptions`. */
 export function parseExploreOptions(args: readonly string[]): ExploreOptions {
-  const values = parse(args, { ...sharedFlags, minutes: text, nice: text });
-  const { from, minutes = '10' } = values;
+  const values = parse(args, { ...sharedFlags, minutes: text, seeds: text, nice: text });
+  const { from, seeds, minutes = '10' } = values;
+  if (seeds !== undefined && values.minutes !== undefined) throw new SimOptionsError('--seeds goes without --minutes');
   if (!/^\d*\.?\d+$/.test(minutes) || Number(minutes) === 0) {
     throw new SimOptionsError(`--minutes: must be a number above 0, got ${JSON.stringify(minutes)}`);
   }
   return {
     ...poolOptions(values),
     minutes: Number(minutes),
+    seeds: seeds === undefined ? undefined : wholeNumber('--seeds', seeds, 1),
     profiles: [...new Set(values.profile?.split(',').map(knownProfile) ?? Object.keys(profiles))],
     from: from === undefined ? randomInt(freshSeeds.from, freshSeeds.end) : wholeNumber('--from', from),
     nice: wholeNumber('--nice', values.nice ?? '19', 0, 19),

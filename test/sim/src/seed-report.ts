@@ -21,22 +21,6 @@ export function printFailure(outcome: SimulationOutcome, task: SeedTask, options
   print(`trace hash ${traceHash}; replay with: ${replayCommand(task, options)}`);
 }
 
-/** A seed's outcome as the journal of the release check keeps it. */
-export interface SeedVerdict {
-  readonly check: string;
-  readonly failure: string | undefined;
-}
-
-/** The name of a seed's check, and the start of what it has complained of. */
-export function verdictOf({ failure }: SimulationOutcome, { profile, seed }: SeedTask): SeedVerdict {
-  return { check: `${profile} ${seed}`, failure: failure?.message.slice(0, 1_000) };
-}
-
-/** Prints the line from which the release check records a seed. */
-export function printVerdict(outcome: SimulationOutcome, task: SeedTask): void {
-  print(`verdict ${JSON.stringify(verdictOf(outcome, task))}`);
-}
-
 /** Drawing the plan may be what the seed has crashed in. */
 function planOf({ seed, profile }: SeedTask): string {
   try {

@@ -4,8 +4,6 @@ import { readdirSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { explore as playExploration } from '../dist/exploration.js';
-import { parseExploreOptions } from '../dist/options.js';
 import { seedsInRounds } from '../src/exploration.ts';
 import { plantedBugs } from './remembered-seeds.ts';
 
@@ -49,21 +47,17 @@ function firstFailure(output: string): string | undefined {
 }
 
 it('npm run sim plays a range of seeds on two threads, and says what they reached', async () => {
-  const { code, output } = await start('npm run sim -- --profile swarm --from 21 --seeds 2 --jobs 2 --verdicts').ended;
-  expect(output).toContain('verdict {"check":"swarm 22"}\n');
+  const { code, output } = await start('npm run sim -- --profile swarm --from 21 --seeds 2 --jobs 2').ended;
   expect(output).toMatch(/^shortcut valueCache: \d+, in \d+ of 2 seeds$/m);
   expect(output).toMatch(/\n2 passed, 0 failed\n$/);
   expect(code).toBe(0);
 });
 
 describe('npm run explore', () => {
-  it('tells the journal of a seed, unless the seed had another limit of time', async () => {
-    const told: unknown[] = [];
-    for (const more of ['--from 2', '--from 3 --seed-seconds 999']) {
-      const options = parseExploreOptions(`--profile scenes --minutes 0.00001 --jobs 1 --nice 0 ${more}`.split(' '));
-      expect(await playExploration(options, new AbortController().signal, (verdict) => told.push(verdict))).toBe(0);
-    }
-    expect(told).toEqual([{ check: 'scenes 2', failure: undefined }]);
+  it('plays a given number of seeds, as the release check asks', async () => {
+    const { code, output } = await start('npm run explore -- --profile scenes --from 2 --seeds 2 --nice 0').ended;
+    expect(output).toMatch(/\nseeds played: scenes 2\n2 passed, 0 failed\n$/);
+    expect(code).toBe(0);
   });
 
   it('takes the profiles in turn until its time is over', () => {

@@ -1,5 +1,3 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readCheckout } from './checkout.ts';
 import { rules } from './rules.ts';
@@ -16,10 +14,4 @@ for (const { rule, violations } of results) {
 const failed = results.filter(({ violations }) => violations.length > 0).length;
 const passed = results.length - failed;
 process.stdout.write(`${passed} passed, ${failed} failed\n`);
-const flag = process.argv.indexOf('--summary-file');
-const summaryFile = flag < 0 ? undefined : process.argv[flag + 1];
-if (summaryFile !== undefined) {
-  mkdirSync(dirname(summaryFile), { recursive: true });
-  writeFileSync(summaryFile, JSON.stringify({ passed, failed }));
-}
 process.exitCode = failed === 0 ? 0 : 1;

@@ -19,7 +19,7 @@ export function runBusy(options: BusyOptions, runtime: Runtime, say: (line: stri
     await runtime.timers.sleep(ms);
     return [fromMs, Date.now()];
   };
-  return withVerdict(say, options.summaryPath, async (directory, judge) => {
+  return withVerdict(say, async (directory, judge) => {
     const callerOptions = ['--timeout-ms', String(timeoutMs), '--etcd-timeout-ms', String(timeoutMs)];
     const site = { directory, network: undefined, nodes: 3 };
     const subject = await startFlotilla(site, { hasTls: false, isEmbedded: false, callerOptions }, runtime);

@@ -11,7 +11,6 @@ export interface PartitionsOptions {
   readonly faults: readonly string[];
   readonly holdMs: number;
   readonly limitMs: number;
-  readonly summaryPath: string | undefined;
 }
 
 /** The options of `npm run chaos -- busy`. */
@@ -19,7 +18,6 @@ export interface BusyOptions {
   readonly loops: number;
   readonly holdMs: number;
   readonly timeoutMs: number;
-  readonly summaryPath: string | undefined;
 }
 
 type Parsed<Options> = Options | 'help' | { readonly complaint: string };
@@ -39,7 +37,6 @@ time without a success for each fault and kind of call, beside etcd if that is o
   --faults LIST      the faults below, by commas (all)
   --seconds S        how long each fault lasts (10)
   --limit-ms N       the longest gap that passes (3000)
-  --summary-file F   where the counts of the last line go, as JSON
   --help             this
 
 ${faultLines.join('\n')}
@@ -54,7 +51,6 @@ call has at least half its former rate within 5 s after the loops have ended.
   --loops N          busy processes (40)
   --seconds S        how long they run (30)
   --timeout-ms N     the time of each call (60000)
-  --summary-file F   where the counts of the last line go, as JSON
   --help             this
 `;
 
@@ -64,7 +60,7 @@ const [flag, text] = [{ type: 'boolean', default: false }, { type: 'string' }] a
 export function parsePartitionsOptions(args: readonly string[]): Parsed<PartitionsOptions> {
   return parsed(() => {
     const flags = { tls: flag, embedded: flag, 'without-etcd': flag, help: flag };
-    const options = { ...flags, nodes: text, faults: text, seconds: text, 'limit-ms': text, 'summary-file': text };
+    const options = { ...flags, nodes: text, faults: text, seconds: text, 'limit-ms': text };
     const { values } = parseArgs({ args: [...args], options });
     if (values.help) return 'help';
     const nodes = Number(values.nodes ?? 3);
@@ -80,7 +76,6 @@ export function parsePartitionsOptions(args: readonly string[]): Parsed<Partitio
       faults,
       holdMs: 1_000 * (wholeNumber('--seconds', values.seconds, 1) ?? 10),
       limitMs: wholeNumber('--limit-ms', values['limit-ms'], 1) ?? 3_000,
-      summaryPath: values['summary-file'],
     };
   });
 }
@@ -90,14 +85,13 @@ export function parseBusyOptions(args: readonly string[]): Parsed<BusyOptions> {
   return parsed(() => {
     const { values } = parseArgs({
       args: [...args],
-      options: { loops: text, seconds: text, 'timeout-ms': text, 'summary-file': text, help: flag },
+      options: { loops: text, seconds: text, 'timeout-ms': text, help: flag },
     });
     if (values.help) return 'help';
     return {
       loops: wholeNumber('--loops', values.loops, 1) ?? 40,
       holdMs: 1_000 * (wholeNumber('--seconds', values.seconds, 1) ?? 30),
       timeoutMs: wholeNumber('--timeout-ms', values['timeout-ms'], 1) ?? 60_000,
-      summaryPath: values['summary-file'],
     };
   });
 }

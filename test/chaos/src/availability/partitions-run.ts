@@ -23,7 +23,7 @@ export function runPartitions(
   runtime: Runtime,
   say: (line: string) => void,
 ): Promise<boolean> {
-  return withVerdict(say, options.summaryPath, async (directory, judge) => {
+  return withVerdict(say, async (directory, judge) => {
     runCommand('ip', 'link', 'set', 'lo', 'up');
     const needsDisks = (name: string): boolean => partitionFaults[name]?.needsDisks === true;
     const disks = options.faults.some(needsDisks) ? tryNodeDisks(directory, options.nodes, say) : undefined;

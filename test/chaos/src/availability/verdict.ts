@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { writeSummary } from '../judge/summary-file.ts';
 
 /** Notes one check, with what has failed of it. */
 export type Judge = (failures: readonly string[]) => void;
@@ -9,7 +8,6 @@ export type Judge = (failures: readonly string[]) => void;
 /** Gives a run a directory, which is kept if a check fails, and ends it with the line `N passed, M failed`. Resolves with whether all passed. */
 export async function withVerdict(
   say: (line: string) => void,
-  summaryPath: string | undefined,
   run: (directory: string, judge: Judge) => Promise<void>,
 ): Promise<boolean> {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-availability-'));
@@ -24,6 +22,5 @@ export async function withVerdict(
   if (failed > 0) say(`logs and data are kept in ${directory}`);
   else rmSync(directory, { recursive: true, force: true });
   say(`${checks.length - failed} passed, ${failed} failed`);
-  writeSummary(summaryPath, { passed: checks.length - failed, failed });
   return failed === 0;
 }

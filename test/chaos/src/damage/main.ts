@@ -5,7 +5,6 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { commitSeed } from '../commit-seed.ts';
-import { writeSummary } from '../judge/summary-file.ts';
 import { wholeNumber } from '../whole-number.ts';
 import type { RunResult } from './lane-main.ts';
 import { fileKinds, moments, plansOf, type RunPlan, subjectNames } from './run-plan.ts';
@@ -24,7 +23,6 @@ end as right data or as a refusal that names the damage, and a cluster has to be
                         ${fileKinds.join(', ')}
   --parallel N          runs at once (two for each core, at most 16)
   --first-port P        nodes listen on ten ports for each of them, from P on (free ports)
-  --summary-file PATH   also writes the two numbers there, as JSON
   --help                this text
 
 Exit codes: 0 every run passed · 1 a run failed · 64 invalid options · 130 interrupted
@@ -37,7 +35,7 @@ function say(line: string): void {
 function readOptions() {
   const text = { type: 'string' } as const;
   try {
-    const texts = { runs: text, seed: text, only: text, parallel: text, 'first-port': text, 'summary-file': text };
+    const texts = { runs: text, seed: text, only: text, parallel: text, 'first-port': text };
     const { values } = parseArgs({ options: { ...texts, help: { type: 'boolean' } } });
     const seed = wholeNumber('--seed', values.seed, 0) ?? commitSeed;
     return {
@@ -53,7 +51,7 @@ function readOptions() {
   }
 }
 
-async function run({ firstPort, parallel, plans, seed, ...options }: ReturnType<typeof readOptions>): Promise<void> {
+async function run({ firstPort, parallel, plans, seed }: ReturnType<typeof readOptions>): Promise<void> {
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-damage-')));
   const results: (readonly [RunPlan, RunResult])[] = [];
   let failed = 0;
@@ -62,7 +60,6 @@ async function run({ firstPort, parallel, plans, seed, ...options }: ReturnType<
     for (const name of doomed) rmSync(join(scratch, name), { recursive: true, force: true, maxRetries: 5 });
     for (const line of outcomeTable(results)) say(line);
     if (failed > 0) say(`the directories and logs of the failed runs are kept in ${scratch}`);
-    writeSummary(options['summary-file'], { passed: results.length - failed, failed });
     say(`${results.length - failed} passed, ${failed} failed`);
     return process.exit(code);
   };

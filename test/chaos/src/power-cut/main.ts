@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { commitSeed } from '../commit-seed.ts';
-import { writeSummary } from '../judge/summary-file.ts';
 import { wholeNumber } from '../whole-number.ts';
 import { runCommand, SystemCommandError } from '../world/command.ts';
 import { isInside, runInside } from '../world/isolation.ts';
@@ -28,7 +27,6 @@ acknowledged write. The last line is "N passed, M failed". The command needs Lin
                         for the steps that the small ones have not met)
   --cuts N              the number of cuts in each series, 2 or more (as many as it takes to cut at every step)
   --seed S              chooses the order and the moments (the commit's seed, which is printed)
-  --summary-file PATH   also writes the two numbers there, as JSON
   --help                this text
 
 Exit codes: 0 nothing was lost · 1 a cut failed · 64 invalid options · 69 this machine cannot cut power
@@ -53,7 +51,6 @@ function readOptions() {
       cuts: text,
       size: text,
       seed: text,
-      'summary-file': text,
       help: { type: 'boolean' },
     } as const;
     const { values } = parseArgs({ options });
@@ -93,7 +90,7 @@ function startInside(): void {
   child.once('close', (code) => process.exit(code ?? 70));
 }
 
-async function run({ chosenSizes, cuts, names, seed, ...options }: ReturnType<typeof readOptions>): Promise<void> {
+async function run({ chosenSizes, cuts, names, seed }: ReturnType<typeof readOptions>): Promise<void> {
   const scratch = new Set<string>();
   const makeDirectory = (): string => {
     const directory = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-power-cut-')));
@@ -127,7 +124,6 @@ async function run({ chosenSizes, cuts, names, seed, ...options }: ReturnType<ty
       break;
     }
   }
-  writeSummary(options['summary-file'], total);
   say(`${total.passed} passed, ${total.failed} failed`);
   process.exit(total.failed === 0 ? 0 : 1);
 }

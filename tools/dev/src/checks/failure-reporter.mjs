@@ -1,11 +1,9 @@
-// A reporter of vitest that keeps a short text for each failure, which `npm test` repeats at its end. The JSON report has too little for
-// that: it lacks differences, causes, the message of a timeout, and errors outside tests.
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+// A reporter of Vitest that ends the output with a short text for each failure, which `npm test` repeats, and with `N passed, M failed`.
+import { relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { root } from '../setup.mjs';
+import { failuresTitle } from './results.mjs';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
 /** Of a longer message or difference, the beginning and the end are kept. */
 const mostCharacters = 1_000;
 
@@ -37,33 +35,17 @@ function* failuresOf(module) {
     for (const error of test.result().errors) yield describe(`${file}: ${test.fullName}`, error);
 }
 
-/** The file that was running when an error was thrown outside the tests. */
-function fileOf({ VITEST_TEST_PATH: path }) {
-  return path === undefined ? undefined : relative(root, path);
-}
-
 export default class FailureReporter {
-  #folder;
-  #project;
-
-  /** `folder` takes the report, and is relative to the root of the run. */
-  constructor({ folder }) {
-    this.#folder = folder;
-  }
-
-  onInit({ config }) {
-    this.#project = config.root;
-  }
-
   onTestRunEnd(modules, unhandledErrors) {
     const failures = [
       ...modules.flatMap((module) => [...failuresOf(module)]),
       ...unhandledErrors.map((error) =>
-        describe(`${fileOf(error) ?? relative(root, this.#project)}: an error outside the tests`, error),
+        describe(`${relative(root, error.VITEST_TEST_PATH ?? root)}: an error outside the tests`, error),
       ),
     ];
-    const folder = resolve(this.#project, this.#folder);
-    mkdirSync(folder, { recursive: true });
-    writeFileSync(join(folder, 'failures.json'), JSON.stringify(failures));
+    const count = (state) => modules.flatMap((module) => [...module.children.allTests(state)]).length;
+    // A test stays pending when its process dies.
+    const counts = `${count('passed')} passed, ${count('failed') + count('pending')} failed`;
+    process.stdout.write(`${[...(failures.length > 0 ? [failuresTitle] : []), ...failures, counts].join('\n')}\n`);
   }
 }
