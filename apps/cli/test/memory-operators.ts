@@ -10,7 +10,7 @@ import type { ClusterOperators } from '../src/cluster-connection.ts';
 /** A scheduler's orders in memory: it takes every order, and tests say what becomes of it. */
 export class MemoryOperators implements ClusterOperators {
   regions: flotillapb.RegionInfo[] = [];
-  stores: flotillapb.WholeStoreInfo[] = [];
+  stores: flotillapb.StoreInfo[] = [];
   schedulers: flotillapb.SchedulerInfo[] = [];
   settings: flotillapb.SettingInfo[] = [];
   members: flotillapb.MemberInfo[] = [];
@@ -85,7 +85,7 @@ export class MemoryOperators implements ClusterOperators {
     return { ...store, state: change === flotillapb.StoreStateChange.RemoveStore ? Offline : Up };
   }
 
-  async listStores(): Promise<readonly flotillapb.WholeStoreInfo[]> {
+  async listStores(): Promise<readonly flotillapb.StoreInfo[]> {
     return this.stores;
   }
 

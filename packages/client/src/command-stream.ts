@@ -206,7 +206,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     const givenUp = this.#givenUp.length === 0 ? undefined : { ids: this.#givenUp.splice(0) };
     const refusedCalls = this.#refusedCalls;
     this.#refusedCalls = undefined;
-    this.#isBlocked = !link.write({ commands, givenUp, refusedCalls });
+    this.#isBlocked = !link.write(flotillapb.CommandBatch.create({ commands, givenUp, refusedCalls }));
   }
 
   /** Commands give up a slow store before its handshakes do, so that another store can serve them. */
@@ -238,7 +238,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
       });
       link = { write, end, close: cancel };
       const client = this.#runtime.describeClient?.();
-      if (client !== undefined) write({ commands: [], client });
+      if (client !== undefined) write(flotillapb.CommandBatch.create({ commands: [], client }));
     } catch (cause) {
       this.#isOpening = false;
       this.#refuseQueued(cause);

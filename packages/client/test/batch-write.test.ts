@@ -1,3 +1,4 @@
+import { errorpb } from '@flotilla/protocol';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
@@ -66,7 +67,7 @@ describe('batches', () => {
     // What comes later must not overtake what has to be sent again.
     cluster.misbehave = (_storeId, call) =>
       call === 'batch' && ++arrivals % 2 === 1
-        ? { type: 'refuse', error: { serverIsBusy: { reason: '', backoffMs: 0 } } }
+        ? { type: 'refuse', error: { serverIsBusy: errorpb.ServerIsBusy.create({ reason: '' }) } }
         : undefined;
     const pairs = Array.from({ length: 40 }, (_, index) => ({ key: bytes(`k${index % 3}`), value: bytes(`${index}`) }));
     await client.putMany(pairs, { concurrency: 8 });

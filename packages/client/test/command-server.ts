@@ -46,5 +46,5 @@ export async function start(offersCommands = true, whenSure?: () => Promise<unkn
 
 export function answer(command: flotillapb.Command, value: string): flotillapb.CommandAnswer {
   const response = rawGet.responseSerialize(kvrpcpb.RawGetResponse.create({ value: bytes(value) }));
-  return { id: command.id, code: 0, details: '', response };
+  return flotillapb.CommandAnswer.create({ id: command.id, code: 0, details: '', response });
 }

@@ -36,7 +36,7 @@ it('sends what is asked in one turn as one message, and matches answers that com
 
 it('takes only the methods that may travel this way', async () => {
   const { stream } = await start();
-  const scan = kvrpcpb.RawScanRequest.create({});
+  const scan = kvrpcpb.RawScanRequest.create();
   expect(
     stream.send(rawScan as MethodDefinition<unknown, unknown>, scan, { signal: never, timeoutMs: 1 }),
   ).toBeUndefined();
@@ -45,7 +45,7 @@ it('takes only the methods that may travel this way', async () => {
 it('finds out that a server does not offer it, and asks no more', async () => {
   const { stream } = await start(false);
   expect(await Promise.all([get(stream, 'a'), get(stream, 'b')])).toEqual(['unsupported', 'unsupported']);
-  expect(stream.send(rawGet, kvrpcpb.RawGetRequest.create({}), { signal: never, timeoutMs: 1 })).toBeUndefined();
+  expect(stream.send(rawGet, kvrpcpb.RawGetRequest.create(), { signal: never, timeoutMs: 1 })).toBeUndefined();
 });
 
 it('does not know what became of what was sent on a stream that breaks, and opens another', async () => {
@@ -69,6 +69,7 @@ it('knows that a request had no effect when it was refused', async () => {
     id,
     code: codes[position]!,
     details: 'why',
+    waitedMs: undefined,
     response: new Uint8Array(0),
   }));
   calls[0]?.write({ answers, isDraining: false });

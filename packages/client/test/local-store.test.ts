@@ -25,7 +25,7 @@ it('calls the store of its own process directly, and others over the network', a
     storeId: 1,
     call(path) {
       calls.push(path);
-      if (path === TinyKv.rawPut.path) return Promise.resolve(kvrpcpb.RawPutResponse.create({}));
+      if (path === TinyKv.rawPut.path) return Promise.resolve(kvrpcpb.RawPutResponse.create());
       return path === TinyKv.rawGet.path
         ? Promise.resolve(kvrpcpb.RawGetResponse.create({ value: bytes('local') }))
         : undefined;
@@ -85,7 +85,7 @@ describe('the short way to the store of this process', () => {
         return Promise.resolve(
           path === TinyKv.rawGet.path
             ? kvrpcpb.RawGetResponse.create({ value: bytes('long') })
-            : kvrpcpb.RawPutResponse.create({}),
+            : kvrpcpb.RawPutResponse.create(),
         );
       },
       execute(command, hear) {
@@ -123,7 +123,9 @@ describe('the short way to the store of this process', () => {
   });
 
   it('gives way to the long one when the store refuses without any effect', async () => {
-    const { client, calls } = await withStore(() => refused({ serverIsBusy: { reason: 'full' } }));
+    const { client, calls } = await withStore(() =>
+      refused({ serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'full' }) }),
+    );
     await client.put(bytes('a'), bytes('1'));
     expect(Buffer.from((await client.get(bytes('a'))) ?? []).toString()).toBe('long');
     expect(calls).toEqual([TinyKv.rawPut.path, TinyKv.rawGet.path]);
@@ -193,7 +195,10 @@ describe('requests that may be repeated, to a region that is led here', () => {
   });
 
   it.each([
-    ['refused by the region', { regionError: errorpb.Error.create({ serverIsBusy: { reason: 'full' } }) }],
+    [
+      'refused by the region',
+      { regionError: errorpb.Error.create({ serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'full' }) }) },
+    ],
     ['failed', new Error('lost')],
   ])('are made again when they were %s', async (_, first) => {
     const { ask, keys } = await withAnswers(first, { value: bytes('2') });

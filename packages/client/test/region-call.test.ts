@@ -1,4 +1,5 @@
 import net from 'node:net';
+import { errorpb } from '@flotilla/protocol';
 import { createSystemRuntime, SimulatedWorld, silentLogger, type Timers } from '@flotilla/runtime';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -56,7 +57,7 @@ describe('following leaders and regions', () => {
         error: { keyNotInRegion: { key: bytes('a'), regionId: 1, startKey: bytes(''), endKey: bytes('') } },
       },
       { type: 'refuse', error: { storeNotMatch: { requestStoreId: 1, actualStoreId: 9 } } },
-      { type: 'refuse', error: { serverIsBusy: { reason: 'mailbox' } } },
+      { type: 'refuse', error: { serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'mailbox' }) } },
       { type: 'refuse', error: { staleCommand: {} } },
       { type: 'refuse', error: { invalidRequest: { field: 'header.peer', reason: 'replaced' } } },
       { type: 'refuse', error: { epochNotMatch: { currentRegions: [] } } },

@@ -1,10 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { errorpb } from '@flotilla/protocol';
 import { expect, test } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
 import { bytes, startTestCluster } from './test-client.ts';
 
 const overloaded = (retryAfterMs: number) =>
-  ({ type: 'refuse', error: { serverIsBusy: { reason: 'overloaded', retryAfterMs } } }) as const;
+  ({
+    type: 'refuse',
+    error: { serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'overloaded', retryAfterMs }) },
+  }) as const;
 const refusal = { code: 'unavailable', reason: 'overloaded', isRetryable: true };
 
 test('a write that a store refuses for overload is sent again, after the time that the store names', async () => {

@@ -1,7 +1,7 @@
 import { appendFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { schedulerpb } from '@flotilla/protocol';
+import { flotillapb, schedulerpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { LatencyHistogram } from '../../raftstore/src/latency-histogram.ts';
@@ -24,7 +24,7 @@ beforeEach(async () => {
 const store = {
   metrics: () => ({ proposeToApply: writes.summary(), readLatency: reads.summary(), inconsistencies: 2 }) as never,
 };
-const everything = { sinceMs: 0, maxHeatRegions: 10 };
+const everything = flotillapb.StoreHistoryRequest.create({ sinceMs: 0, maxHeatRegions: 10 });
 
 async function open(): Promise<StoreHistory> {
   const history = await StoreHistory.open({ runtime: world.createRuntime('node'), directory });
@@ -53,7 +53,9 @@ test('remembers what was done in each ten seconds, and how long it took', async 
   expect(percentileMs(traffic[0]?.writeDelays ?? [], 0.5)).toBeCloseTo(2, 0);
   expect(percentileMs(traffic[0]?.writeDelays ?? [], 0.995)).toBeGreaterThan(300);
   expect(inconsistencies).toBe(2);
-  expect(history.read({ ...everything, sinceMs: traffic[0]?.atMs ?? 0 }).traffic).toEqual([traffic[1]]);
+  expect(
+    history.read(flotillapb.StoreHistoryRequest.create({ ...everything, sinceMs: traffic[0]?.atMs ?? 0 })).traffic,
+  ).toEqual([traffic[1]]);
   await history.close();
 });
 
@@ -75,7 +77,9 @@ test('sums up regions by the minute, the present one included, and tells of the 
     ],
     [[3, 7]],
   ]);
-  expect(history.read({ sinceMs: 0, maxHeatRegions: 1 }).heat[0]?.regions).toHaveLength(1);
+  expect(
+    history.read(flotillapb.StoreHistoryRequest.create({ sinceMs: 0, maxHeatRegions: 1 })).heat[0]?.regions,
+  ).toHaveLength(1);
   await history.close();
 });
 

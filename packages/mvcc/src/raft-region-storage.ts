@@ -196,9 +196,10 @@ function snapRequest(range: kvrpcpb.ReadRange | undefined): raft_cmdpb.Request {
 }
 
 /** A range of users' keys as keys of the cluster; an open bound is `undefined`. */
-function boundsOf(range: kvrpcpb.ReadRange | undefined) {
-  const startKey = range && clusterKeyOf(range.startKey);
-  return { startKey, endKey: range?.endKey.length ? clusterKeyOf(range.endKey) : undefined };
+function boundsOf(range: kvrpcpb.ReadRange | undefined): raft_cmdpb.SnapRequest {
+  if (range === undefined) return raft_cmdpb.SnapRequest.create();
+  const endKey = range.endKey.length > 0 ? clusterKeyOf(range.endKey) : undefined;
+  return { startKey: clusterKeyOf(range.startKey), endKey };
 }
 
 function toRequest({ family: cf, key, value }: RecordChange): raft_cmdpb.Request {

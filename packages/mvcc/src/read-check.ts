@@ -35,7 +35,7 @@ const stamps = new WeakMap<HeldKeys, Promise<unknown>>();
 /** The check of one prewrite's `reads`. */
 export class ReadCheck {
   readonly #steps: RegionSteps;
-  readonly #request: kvrpcpb.WholePrewriteRequest;
+  readonly #request: kvrpcpb.PrewriteRequest;
   readonly #reads: kvrpcpb.CheckedReads;
   readonly #ranges = new IntervalTree<kvrpcpb.ReadRange>();
   readonly #stops: (() => void)[] = [];
@@ -48,14 +48,14 @@ export class ReadCheck {
   #firstExpiryMs = Number.POSITIVE_INFINITY;
   #commit: bigint | undefined;
 
-  constructor(steps: RegionSteps, request: kvrpcpb.WholePrewriteRequest, reads: kvrpcpb.CheckedReads) {
+  constructor(steps: RegionSteps, request: kvrpcpb.PrewriteRequest, reads: kvrpcpb.CheckedReads) {
     this.#steps = steps;
     this.#request = request;
     this.#reads = reads;
   }
 
   /** Runs the prewrite's step once the ranges are passed. The step calls `whenLatched` and `verdict`. */
-  async around(step: () => Promise<kvrpcpb.WholePrewriteResponse>): Promise<kvrpcpb.WholePrewriteResponse> {
+  async around(step: () => Promise<kvrpcpb.PrewriteResponse>): Promise<kvrpcpb.PrewriteResponse> {
     try {
       const regionError = await this.#begin();
       return regionError === undefined ? await step() : kvrpcpb.PrewriteResponse.create({ regionError });

@@ -18,7 +18,7 @@ export interface NamedKeys {
 
 const noReplicaViews = errorpb.Error.create({
   message: 'the store answers no nearby reads',
-  serverIsBusy: { reason: 'no nearby reads' },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'no nearby reads' }),
 });
 
 /** A view of the region, if this store leads it, the context has its epoch, and the region has what the request names. Changes nothing. */

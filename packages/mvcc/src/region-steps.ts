@@ -56,12 +56,12 @@ export interface Change<Response> {
 
 const safePointUnknown = errorpb.Error.create({
   message: 'the leader has not learned the safe point from the scheduler yet',
-  serverIsBusy: { reason: 'safe point unknown' },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'safe point unknown' }),
 });
 
 const callerHasGone = errorpb.Error.create({
   message: 'the request has waited for its keys for longer than its caller does',
-  serverIsBusy: { reason: 'deadline is exceeded' },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'deadline is exceeded' }),
 });
 
 interface RegionStepsOptions {

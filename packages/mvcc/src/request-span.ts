@@ -20,7 +20,7 @@ export function spanOfRequest(keys: readonly Uint8Array[], drawn: Uint8Array): K
 }
 
 /** Tells the meter what a region boundary among the keys of a prewrite adds, or among those of its whole transaction if it names them. */
-export function notePrewrite(meter: RequestMeter | undefined, request: kvrpcpb.WholePrewriteRequest): void {
+export function notePrewrite(meter: RequestMeter | undefined, request: kvrpcpb.PrewriteRequest): void {
   const { mutations, primaryLock, reads, secondaries, tryOnePc } = request;
   const isWhole = tryOnePc || reads !== undefined;
   meter?.noteCommit?.(isWhole ? 'transaction' : 'part', mutations.length, () => {

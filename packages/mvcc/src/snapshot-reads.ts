@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { DamageError } from '@flotilla/engine';
-import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
+import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import { laterOf, leaderTimestamp } from '@flotilla/txn-format';
 import { AnswerRoom } from './answer-room.ts';
@@ -21,8 +21,8 @@ import { expiryBoundOf, isExpiredBy, type Scanned, type Scanner, scanHere } from
 /** The reads of one request in one region. */
 interface Reads {
   readonly context: kvrpcpb.Context;
-  readonly gets: readonly kvrpcpb.WholeGetRequest[];
-  readonly scans: readonly kvrpcpb.WholeScanRequest[];
+  readonly gets: readonly kvrpcpb.GetRequest[];
+  readonly scans: readonly kvrpcpb.ScanRequest[];
   /** The scans of a batch share the bytes that a single scan may have. */
   readonly limits: TransactionLimits;
   /** Only a batch has one. */
@@ -36,7 +36,7 @@ interface Reads {
 interface Answers {
   readonly regionError?: errorpb.Error | undefined;
   readonly gets: readonly kvrpcpb.GetResponse[];
-  readonly scans: readonly kvrpcpb.WholeScanResponse[];
+  readonly scans: readonly kvrpcpb.ScanResponse[];
 }
 
 const none: readonly never[] = [];
@@ -61,7 +61,7 @@ export class SnapshotReads {
     this.#confirmed = new ConfirmedSnapshots(steps);
   }
 
-  async get(request: kvrpcpb.WholeGetRequest): Promise<kvrpcpb.GetResponse> {
+  async get(request: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse> {
     const { limits } = this.#steps;
     const { gets, regionError } = await this.#read({
       context: contextOf(request),
@@ -73,7 +73,7 @@ export class SnapshotReads {
   }
 
   /** With `seesExpired` the scan returns expired entries too, and leaves them to the sweeper. */
-  async scan(request: kvrpcpb.WholeScanRequest, seesExpired = false): Promise<kvrpcpb.WholeScanResponse> {
+  async scan(request: kvrpcpb.ScanRequest, seesExpired = false): Promise<kvrpcpb.ScanResponse> {
     if (request.version === leaderTimestamp) return this.#scanNow(request);
     const { limits } = this.#steps;
     const context = contextOf(request);
@@ -82,7 +82,7 @@ export class SnapshotReads {
   }
 
   /** As `scan`, with another reader of the region's records. What that adds to its response is kept. */
-  async scanBy<More>(request: kvrpcpb.WholeScanRequest, scanner: Scanner<More>): Promise<Scanned<More>> {
+  async scanBy<More>(request: kvrpcpb.ScanRequest, scanner: Scanner<More>): Promise<Scanned<More>> {
     const { limits } = this.#steps;
     const context = contextOf(request);
     const { regionError, scans } = await this.#read({ context, gets: none, scans: [request], limits, scanner });
@@ -98,8 +98,7 @@ export class SnapshotReads {
     const limits =
       scanCount > 1 ? { ...this.#steps.limits, bytesPerScan: Math.ceil(bytesPerScan / scanCount) } : this.#steps.limits;
     const read = (region: (typeof regions)[number]): Promise<Answers> => {
-      const gets = region.gets.map((get) => complete(kvrpcpb.GetRequest, get));
-      const scans = region.scans.map((scan) => complete(kvrpcpb.ScanRequest, scan));
+      const { gets, scans } = region;
       return this.#read({ context: contextOf(region), gets, scans, limits, room });
     };
     const first = read(request);
@@ -134,7 +133,7 @@ export class SnapshotReads {
     const scanning = scans.map((scan) => this.#scanView(scan, reads, view.value, wait));
     const isAlone = getting === undefined && scans.length === 1;
     const [got = noAnswers, ...pages] = isAlone
-      ? [undefined, await (scanning[0] as Promise<kvrpcpb.WholeScanResponse>)]
+      ? [undefined, await (scanning[0] as Promise<kvrpcpb.ScanResponse>)]
       : await Promise.all([getting, ...scanning]);
     const regionError = got.regionError ?? pages.find((page) => page.regionError !== undefined)?.regionError;
     if (regionError !== undefined) return refusal(regionError);
@@ -173,7 +172,7 @@ export class SnapshotReads {
     const expired: Uint8Array[] = [];
     let scope = steps.scopeOf(view);
     while (answers.length < gets.length) {
-      const request = gets[answers.length] as kvrpcpb.WholeGetRequest;
+      const request = gets[answers.length] as kvrpcpb.GetRequest;
       let response = readKey(request, scope);
       if (
         response === undefined ||
@@ -201,7 +200,7 @@ export class SnapshotReads {
 
   /** Reads a key that a commit under way has locked, as `blocked` tells, or else one that has many versions after the snapshot. */
   async #getLater(
-    request: kvrpcpb.WholeGetRequest,
+    request: kvrpcpb.GetRequest,
     context: kvrpcpb.Context,
     blocked: kvrpcpb.GetResponse | undefined,
     wait: CommitWait,
@@ -220,11 +219,11 @@ export class SnapshotReads {
 
   /** Scans once more if only commits under way were in the way of a response, and those have ended in time. */
   async #scanPastCommits(
-    request: kvrpcpb.WholeScanRequest,
-    response: kvrpcpb.WholeScanResponse,
+    request: kvrpcpb.ScanRequest,
+    response: kvrpcpb.ScanResponse,
     reads: Reads,
     wait: CommitWait,
-  ): Promise<kvrpcpb.WholeScanResponse> {
+  ): Promise<kvrpcpb.ScanResponse> {
     const errors = response.pairs.flatMap(({ error }) => error ?? []);
     if (!errors.every((error) => CommitWait.isWorthwhile(request, error))) return response;
     for (const { locked } of errors) if (!(await wait.outlast(request, locked as kvrpcpb.LockInfo))) return response;
@@ -235,11 +234,11 @@ export class SnapshotReads {
 
   /** Without `wait`, the locks that the scan meets are left to the client. */
   async #scanView(
-    request: kvrpcpb.WholeScanRequest,
+    request: kvrpcpb.ScanRequest,
     reads: Reads,
     view: RegionView,
     wait?: CommitWait,
-  ): Promise<kvrpcpb.WholeScanResponse> {
+  ): Promise<kvrpcpb.ScanResponse> {
     const { context, limits, scanner = scanHere, seesExpired = false } = reads;
     const steps = this.#steps;
     const { create } = kvrpcpb.ScanResponse;
@@ -263,18 +262,14 @@ export class SnapshotReads {
     return this.#steps.withSafePoint(this.#steps.storage.view(context));
   }
 
-  #withEntry(
-    request: kvrpcpb.WholeGetRequest,
-    context: kvrpcpb.Context,
-    row: kvrpcpb.GetResponse,
-  ): kvrpcpb.GetResponse {
+  #withEntry(request: kvrpcpb.GetRequest, context: kvrpcpb.Context, row: kvrpcpb.GetResponse): kvrpcpb.GetResponse {
     if (row.error !== undefined || row.regionError !== undefined) return row;
     const read = readAsLeader(this.#steps, context, request.version);
     return { ...row, followed: followRow(this.#steps, request.key, row, read) };
   }
 
   /** Begins a snapshot for the client. Its timestamp is fetched after the call and before the confirmation, as a client's own would be. */
-  async #scanNow(request: kvrpcpb.WholeScanRequest): Promise<kvrpcpb.WholeScanResponse> {
+  async #scanNow(request: kvrpcpb.ScanRequest): Promise<kvrpcpb.ScanResponse> {
     const { create } = kvrpcpb.ScanResponse;
     const context = contextOf(request);
     const version = await this.#steps.freshTimestamp();
@@ -286,7 +281,7 @@ export class SnapshotReads {
     return create({ version });
   }
 
-  #hasExpired(value: Uint8Array, request: kvrpcpb.WholeGetRequest): boolean {
+  #hasExpired(value: Uint8Array, request: kvrpcpb.GetRequest): boolean {
     const steps = this.#steps;
     return (
       isEntryKey(request.key) &&

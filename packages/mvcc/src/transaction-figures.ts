@@ -122,7 +122,7 @@ export class TransactionCounts {
     this.#counts[counter] += count;
   }
 
-  prewritten({ errors, onePcCommitTs, regionError }: kvrpcpb.WholePrewriteResponse): void {
+  prewritten({ errors, onePcCommitTs, regionError }: kvrpcpb.PrewriteResponse): void {
     if (regionError !== undefined) return;
     if (errors.length > 0) this.failed(errors[0]);
     else this.add(onePcCommitTs > 0n ? 'commitsAtOnce' : 'prewrites');

@@ -1,5 +1,5 @@
 import { DamageError, type Engine } from '@flotilla/engine';
-import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
+import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import { noteWait, type Runtime } from '@flotilla/runtime';
 import { hasTimeToLive, laterOf, leaderTimestamp, withFixedExpiry } from '@flotilla/txn-format';
@@ -221,11 +221,11 @@ export class TransactionStore {
   }
 
   get(request: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse> {
-    return this.#reads.get(complete(kvrpcpb.GetRequest, request));
+    return this.#reads.get(request);
   }
 
-  scan(request: kvrpcpb.ScanRequest): Promise<kvrpcpb.WholeScanResponse> {
-    return this.#reads.scan(complete(kvrpcpb.ScanRequest, request));
+  scan(request: kvrpcpb.ScanRequest): Promise<kvrpcpb.ScanResponse> {
+    return this.#reads.scan(request);
   }
 
   batchRead(request: kvrpcpb.BatchReadRequest): Promise<kvrpcpb.BatchReadResponse> {
@@ -236,8 +236,7 @@ export class TransactionStore {
     return this.#pushdown.scan(request);
   }
 
-  async prewrite(given: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {
-    const asked = complete(kvrpcpb.PrewriteRequest, given);
+  async prewrite(asked: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {
     // The run under an aborted claim may have no lock yet, whose rollback would stop it.
     const age = this.#claims.of(asked)?.age;
     if (age !== undefined && this.#steps.notes.isAbortOrdered(age))
@@ -255,7 +254,7 @@ export class TransactionStore {
     // A transaction that has locked keys for update has more to lose, and first waits briefly.
     const givesWay = request.givesWay === true && !request.mutations.some(({ pessimistic }) => pessimistic);
     const check = request.reads && new ReadCheck(this.#steps, request, request.reads);
-    const step: Change<kvrpcpb.WholePrewriteResponse> = {
+    const step: Change<kvrpcpb.PrewriteResponse> = {
       keys,
       whenLatched: (held) => check?.whenLatched(held),
       whenEntered: () => {
@@ -285,7 +284,7 @@ export class TransactionStore {
     return response;
   }
 
-  async #commitPatches(request: kvrpcpb.WholePrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {
+  async #commitPatches(request: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {
     const response = await this.#patches.commit(request);
     this.#counts.prewritten(response);
     if (request.endsClaim === true && response.onePcCommitTs > 0n) this.#claims.end(this.#claims.of(request));
@@ -317,13 +316,13 @@ export class TransactionStore {
 
   async #prewriteBehind(
     { key, lockVersion }: kvrpcpb.LockInfo,
-    request: kvrpcpb.WholePrewriteRequest,
-  ): Promise<kvrpcpb.WholePrewriteResponse> {
+    request: kvrpcpb.PrewriteRequest,
+  ): Promise<kvrpcpb.PrewriteResponse> {
     const { clock } = this.#steps.runtime;
     const waitMs = Math.min(request.waitMs, maxPrewriteWaitMs);
     const beganMs = clock.monotonicMs();
     noteWait(request.context);
-    await this.awaitUnlock({ context: request.context, key, lockVersion, waitMs });
+    await this.awaitUnlock(kvrpcpb.AwaitUnlockRequest.create({ context: request.context, key, lockVersion, waitMs }));
     const waitedMs = clock.monotonicMs() - beganMs;
     const leftMs = this.#isClosed ? 0 : Math.floor(waitMs - waitedMs);
     const response = await this.prewrite({ ...request, waitMs: Math.max(0, leftMs) });
@@ -344,8 +343,7 @@ export class TransactionStore {
     return this.#steps.change(request, kvrpcpb.BatchRollbackResponse.create, { keys, decide });
   }
 
-  async checkTxnStatus(given: kvrpcpb.CheckTxnStatusRequest): Promise<kvrpcpb.CheckTxnStatusResponse> {
-    const request = complete(kvrpcpb.CheckTxnStatusRequest, given);
+  async checkTxnStatus(request: kvrpcpb.CheckTxnStatusRequest): Promise<kvrpcpb.CheckTxnStatusResponse> {
     const whenEntered = (): void => {
       for (const read of [request.lockTs, request.currentTs, request.callerStartTs]) this.#steps.maxReadTs.raise(read);
     };
@@ -357,8 +355,7 @@ export class TransactionStore {
     return client === undefined ? response : { ...response, client };
   }
 
-  async resolveLock(given: kvrpcpb.ResolveLockRequest): Promise<kvrpcpb.ResolveLockResponse> {
-    const request = complete(kvrpcpb.ResolveLockRequest, given);
+  async resolveLock(request: kvrpcpb.ResolveLockRequest): Promise<kvrpcpb.ResolveLockResponse> {
     const answer = kvrpcpb.ResolveLockResponse.create;
     // All keys are checked before the first step, so that a refused request has resolved none.
     const entered = this.#steps.enter(request, { keys: request.keys });
@@ -583,7 +580,7 @@ function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {
 }
 
 /** Turns the times to live of a prewrite's entries into expiries. */
-function withExpiries(request: kvrpcpb.WholePrewriteRequest, nowMs: number): kvrpcpb.WholePrewriteRequest {
+function withExpiries(request: kvrpcpb.PrewriteRequest, nowMs: number): kvrpcpb.PrewriteRequest {
   if (!request.mutations.some(({ key, value }) => isEntryKey(key) && hasTimeToLive(value))) return request;
   const mutations = request.mutations.map((one) => {
     const value = isEntryKey(one.key) ? withFixedExpiry(one.value, nowMs) : one.value;

@@ -27,7 +27,7 @@ export interface KeyRights {
 const rightsOfReader: KeyRights = { mayRead: () => true, mayWrite: () => false };
 const reason = 'the fate of the transaction cannot be learned now';
 /** Makes the client ask again. */
-const undecided = errorpb.Error.create({ message: reason, serverIsBusy: { reason } });
+const undecided = errorpb.Error.create({ message: reason, serverIsBusy: errorpb.ServerIsBusy.create({ reason }) });
 
 /** Resolves locks for a caller who is not believed. The caller says which locks are in the way, and the store finds out everything else. */
 export class VerifiedResolution {

@@ -14,7 +14,7 @@ export interface ViewScan {
   readonly steps: RegionSteps;
   readonly context: kvrpcpb.Context;
   readonly view: RegionView;
-  readonly request: kvrpcpb.WholeScanRequest;
+  readonly request: kvrpcpb.ScanRequest;
   readonly limits: TransactionLimits;
   /** The entries that expire up to this time are left out, and their keys are added to `expired`. */
   readonly expiredUpToMs: number;
@@ -22,16 +22,12 @@ export interface ViewScan {
 }
 
 /** The response to a scan, which has `More` unless it is a refusal. */
-export type Scanned<More = unknown> = kvrpcpb.WholeScanResponse & Partial<More>;
+export type Scanned<More = unknown> = kvrpcpb.ScanResponse & Partial<More>;
 
 /** Reads the records of a scan. */
 export type Scanner<More = unknown> = (scan: ViewScan) => Promise<Scanned<More>>;
 
-type Walk<More> = (
-  snapshot: RecordSnapshot,
-  request: kvrpcpb.WholeScanRequest,
-  help: ScanHelp,
-) => Promise<Scanned<More>>;
+type Walk<More> = (snapshot: RecordSnapshot, request: kvrpcpb.ScanRequest, help: ScanHelp) => Promise<Scanned<More>>;
 
 /** Scans on the store's own thread. */
 export async function scanHere<More>(

@@ -11,7 +11,7 @@ import type { RegionOutcome } from './region-storage.ts';
 /** The refusal of a leader that the scheduler does not answer. */
 export const noTimestamp: errorpb.Error = errorpb.Error.create({
   message: 'no timestamp',
-  serverIsBusy: { reason: 'no timestamp' },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'no timestamp' }),
 });
 
 /**

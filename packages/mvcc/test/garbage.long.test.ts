@@ -51,7 +51,8 @@ function createLeader(engine: MemoryEngine, limits: Partial<TransactionLimits> =
     },
     async write(context, term, changes) {
       const fault = faults.next();
-      if (fault === 'busy') return { error: errorpb.Error.create({ serverIsBusy: { reason: 'overload' } }) };
+      if (fault === 'busy')
+        return { error: errorpb.Error.create({ serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'overload' }) }) };
       if (fault !== 'lost') await inner.write(context, term, changes);
       if (fault !== undefined) return { error: errorpb.Error.create({ message: fault }), settled: Promise.resolve() };
       for (const { key, value } of changes) if (userKeyOf(key)) cost[value === undefined ? 'deletes' : 'puts'] += 1;

@@ -128,7 +128,7 @@ test('a look for locks behind the region is refused', async () => {
 test('a subscription to a range of another region is refused', async () => {
   const ask = async () => 1n;
   const store = createTwoRegions(bound).lead({ time: { timestamp: ask, safePoint: ask } });
-  const subscription = { feed: 'feed', id: 1, regionId: 0, logIndex: 0 };
+  const subscription = kvrpcpb.FeedSubscription.create({ feed: 'feed', id: 1, regionId: 0, logIndex: 0 });
   const request = kvrpcpb.AwaitChangeRequest.create({ ...rangeOf('alices'), context: right, subscription });
   expect((await store.entries.awaitChange(request)).regionError?.keyNotInRegion).toBeDefined();
   expect(store.entries.feeds.read('feed', undefined)).toBeUndefined();

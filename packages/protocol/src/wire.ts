@@ -47,15 +47,12 @@ export interface FieldDescription {
   readonly isOptional?: boolean;
 }
 
-/**
- * Reads and writes one message type. Messages are plain objects. In `T`, the fields that were added after the message's first release
- * are optional, and one that is left out counts as its default. `Whole` is the message as the codec gives it, with those defaults.
- */
-export interface Codec<T, Whole = T> {
+/** Reads and writes one message type. Messages are plain objects that have every field. */
+export interface Codec<T> {
   /** The message's fields, in the order of their numbers; made anew by each call. */
   fields(): readonly FieldDescription[];
   /** A message with proto3's defaults for every field that is not given. */
-  create(fields?: Partial<T>): Whole;
+  create(fields?: Partial<T>): T;
   /** The message's bytes, owned by the caller. */
   encode(message: T): Uint8Array;
   /** Appends the message's bytes to `writer`. */
@@ -66,57 +63,36 @@ export interface Codec<T, Whole = T> {
    *
    * @throws {WireError} when the bytes are malformed or cut short, or a 64-bit number is not a safe integer.
    */
-  decode(bytes: Uint8Array): Whole;
+  decode(bytes: Uint8Array): T;
   /** Reads a message that ends at the position `end` of the reader. Throws whatever the reader throws too. */
-  decodeFrom(reader: Reader, end: number, earlier?: T): Whole;
-}
-
-/** The codec of a message that has gained fields with defaults since its first release, or that holds such a message. */
-export interface GrownCodec<T, Whole extends T> extends Codec<T, Whole> {
-  /** Whether the message, and every message inside it, has all fields that have a default. */
-  isWhole(message: T): message is Whole;
-}
-
-/** The message itself if it is whole, or else a copy with the defaults of the fields that were left out. */
-export function complete<T, Whole extends T>(codec: GrownCodec<T, Whole>, message: T): Whole {
-  return codec.isWhole(message) ? message : codec.create(message);
-}
-
-/** The list itself if all its messages are whole, or else a list of completed messages. */
-export function completeAll<T, Whole extends T>(codec: GrownCodec<T, Whole>, messages: readonly T[]): readonly Whole[] {
-  return messages.every(codec.isWhole) ? messages : messages.map((message) => complete(codec, message));
+  decodeFrom(reader: Reader, end: number, earlier?: T): T;
 }
 
 /** A gRPC method in the shape that grpc-js takes for servers and clients. */
-export interface MethodDefinition<Request, Response, WholeRequest extends Request = Request, WholeResponse = Response> {
+export interface MethodDefinition<Request, Response> {
   readonly path: string;
   readonly requestStream: boolean;
   readonly responseStream: boolean;
   readonly requestSerialize: (message: Request) => Buffer;
-  /**
-   * A call takes the first signature. A generic function that is given the method infers from the second, so that it accepts requests
-   * without the optional fields.
-   */
-  readonly requestDeserialize: { (bytes: Buffer): WholeRequest; (bytes: Buffer): Request };
+  readonly requestDeserialize: (bytes: Buffer) => Request;
   readonly responseSerialize: (message: Response) => Buffer;
-  readonly responseDeserialize: (bytes: Buffer) => WholeResponse;
+  readonly responseDeserialize: (bytes: Buffer) => Response;
 }
 
 /** A gRPC method with the codecs of its messages, for servers that do not leave those to grpc-js. */
-export interface CodedMethod<Request, Response, WholeRequest extends Request = Request, WholeResponse = Response>
-  extends MethodDefinition<Request, Response, WholeRequest, WholeResponse> {
-  readonly request: Codec<Request, WholeRequest>;
-  readonly response: Codec<Response, WholeResponse>;
+export interface CodedMethod<Request, Response> extends MethodDefinition<Request, Response> {
+  readonly request: Codec<Request>;
+  readonly response: Codec<Response>;
 }
 
 /** Builds the definition of one gRPC method from the codecs of its request and response. */
-export function method<Request, Response, WholeRequest extends Request, WholeResponse>(
+export function method<Request, Response>(
   path: string,
-  request: Codec<Request, WholeRequest>,
-  response: Codec<Response, WholeResponse>,
+  request: Codec<Request>,
+  response: Codec<Response>,
   requestStream: boolean,
   responseStream: boolean,
-): CodedMethod<Request, Response, WholeRequest, WholeResponse> {
+): CodedMethod<Request, Response> {
   return {
     path,
     requestStream,
@@ -167,7 +143,7 @@ function emptyScratch(): Writer {
 }
 
 /** Decodes all of `bytes`; every failure becomes a `WireError` that names the message. */
-export function decodeWhole<T, Whole>(codec: Codec<T, Whole>, name: string, bytes: Uint8Array): Whole {
+export function decodeWhole<T>(codec: Codec<T>, name: string, bytes: Uint8Array): T {
   // `create` refuses a Uint8Array of another realm.
   const reader = Buffer.isBuffer(bytes) ? Reader.create(bytes) : new Reader(bytes);
   try {

@@ -9,11 +9,10 @@ const packageRoot = fileURLToPath(new URL('..', import.meta.url));
 const generator = join(packageRoot, '..', '..', 'tools', 'codegen', 'src', 'generate.mjs');
 
 /** Generates from one message body; gives the exit code, what was said, and the module that was written. */
-function generate(body: string, released = ''): { status: number | null; stderr: string; read: () => string } {
+function generate(body: string): { status: number | null; stderr: string; read: () => string } {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-codegen-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   writeFileSync(join(directory, 'sample_pb.proto'), `syntax = "proto3"; package sample_pb; message M { ${body} }`);
-  writeFileSync(join(directory, 'released-fields.txt'), released);
   const output = join(directory, 'out');
   const run = spawnSync(process.execPath, [generator, directory, output], { cwd: packageRoot, encoding: 'utf8' });
   return { status: run.status, stderr: run.stderr, read: () => readFileSync(join(output, 'sample-pb.ts'), 'utf8') };
@@ -37,20 +36,4 @@ test('writes fields in the order of their numbers, and imports only what it uses
   expect(text).toContain(
     'import { type Codec, checkEnd, decodeWhole, encodeWhole, readString, readUint64Big, writeTag, writeUint64Big } from',
   );
-});
-
-test('makes every field optional that a released message did not have, and promises its default in the whole form', () => {
-  const body = 'uint32 old = 1; bool flag = 2; repeated string names = 3; N inner = 4; message N { uint32 count = 1; }';
-  const text = generate(body, 'sample_pb.M old\r\n').read();
-  const membersOf = (name: string) =>
-    new RegExp(`interface ${name} .*\\n([^}]*)}`).exec(text)?.[1]?.trim().split(/\n */);
-  expect(membersOf('M')).toEqual([
-    'readonly old: number;',
-    'readonly flag?: boolean | undefined;',
-    'readonly names?: readonly string[] | undefined;',
-    'readonly inner?: MN | undefined;',
-  ]);
-  expect(membersOf('WholeM')).toEqual(['readonly flag: boolean;', 'readonly names: readonly string[];']);
-  // No program has been written against a message that is not released.
-  expect(membersOf('MN')).toEqual(['readonly count: number;']);
 });

@@ -118,7 +118,9 @@ describe('what other implementations may write', () => {
 
 describe('numbers', () => {
   test('negative 64-bit numbers take ten bytes', () => {
-    const bytes = schedulerpb.Timestamp.encode({ physical: -1, logical: Number.MIN_SAFE_INTEGER });
+    const bytes = schedulerpb.Timestamp.encode(
+      schedulerpb.Timestamp.create({ physical: -1, logical: Number.MIN_SAFE_INTEGER }),
+    );
     expect([...bytes.subarray(0, 11)]).toEqual([8, ...Array(9).fill(0xff), 1]);
     expect(schedulerpb.Timestamp.decode(bytes)).toEqual({ physical: -1, logical: Number.MIN_SAFE_INTEGER });
   });

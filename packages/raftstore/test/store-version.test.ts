@@ -27,7 +27,7 @@ test('the table of versions ends with the format that this release writes', () =
 });
 
 test('a directory keeps its format while a store of an earlier release is left', async () => {
-  const { mark, version } = storeBeside({ hasCollections: true });
+  const { mark, version } = storeBeside(metapb.Store.create({ hasCollections: true }));
   expect(await version.advance()).toBe(false);
   expect(mark).not.toHaveBeenCalled();
   expect(version.fields).toEqual(versionFieldsOf(4));

@@ -9,7 +9,7 @@ function up(id: number, answer: Partial<StoreCondition['answer']> = {}, info: ob
   return {
     store: metapb.Store.create({ id, address: `host-${id}:7410` }),
     info: flotillapb.StoreInfo.create(info),
-    answer: { inconsistencies: 0, ...answer },
+    answer: flotillapb.StoreHistoryResponse.create(answer),
   };
 }
 

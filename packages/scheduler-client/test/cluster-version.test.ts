@@ -14,9 +14,9 @@ import { withConfirmedVersion } from '../src/version/recorded-version.ts';
 
 /** What the stores of each kind say of themselves. */
 const said = {
-  '0.2': {},
-  '0.3': { hasCollections: true },
-  '0.4': { hasCollections: true, hasIndexes: true, hasHistoryFamily: true },
+  '0.2': metapb.Store.create(),
+  '0.3': metapb.Store.create({ hasCollections: true }),
+  '0.4': metapb.Store.create({ hasCollections: true, hasIndexes: true, hasHistoryFamily: true }),
   unmarked: versionFieldsOf(4),
   marked: versionFieldsOf(5),
 } satisfies Record<string, VersionFields>;

@@ -1,4 +1,4 @@
-import { complete, metapb, schedulerpb } from '@flotilla/protocol';
+import { metapb, type schedulerpb } from '@flotilla/protocol';
 import type { Clock, Logger, Runtime } from '@flotilla/runtime';
 import {
   clusterVersionOf,
@@ -29,7 +29,7 @@ export type StoreLiveness = 'up' | 'disconnected' | 'unhealthy' | 'down' | 'sile
 /** A store with the statistics of its last heartbeat. */
 export interface StoreView {
   readonly store: metapb.Store;
-  readonly stats: schedulerpb.WholeStoreStats | undefined;
+  readonly stats: schedulerpb.StoreStats | undefined;
   readonly liveness: StoreLiveness;
   /** Since its last heartbeat; undefined before the first to this process. */
   readonly silentMs: number | undefined;
@@ -41,7 +41,7 @@ export interface StoreView {
 
 interface StoreEntry {
   readonly store: metapb.Store;
-  readonly stats?: schedulerpb.WholeStoreStats;
+  readonly stats?: schedulerpb.StoreStats;
   /** Monotonic milliseconds. */
   readonly heardAtMs?: number;
   readonly spaceSwingBytes?: number;
@@ -198,8 +198,7 @@ export class StoreRegistry {
   }
 
   /** @throws {SchedulerError} with code `storeTombstone`, or `invalidArgument` when the store was never put. */
-  heartbeat(given: schedulerpb.StoreStats): void {
-    const stats = complete(schedulerpb.StoreStats, given);
+  heartbeat(stats: schedulerpb.StoreStats): void {
     const entry = this.#stores.get(stats.storeId);
     if (entry === undefined) {
       throw new SchedulerError('invalidArgument', `stats.storeId: store ${stats.storeId} was never put`);

@@ -180,7 +180,7 @@ export class TimestampOracle {
         this.#givenAtMs = this.#clock.monotonicMs();
         this.#planRenewal();
         const leadMs = physical - this.#clock.wallMs();
-        return leadMs > 0 ? { physical, logical: given - 1, leadMs } : { physical, logical: given - 1 };
+        return { physical, logical: given - 1, leadMs: leadMs > 0 ? leadMs : undefined };
       }
       await (this.#timeMs < this.#mark ? this.#timers.sleep(1) : (this.#saving ?? this.#reserve()));
       this.#followClock(count);

@@ -40,7 +40,7 @@ async function start(clusterId = 7, config = testServerConfig) {
   if (connection === undefined) throw new Error('the store does not know the protocol');
   onTestFinished(() => connection.close());
   const send = (...commands: flotillapb.Command[]) =>
-    connection.write(encodeFrame(flotillapb.CommandBatch, { commands }));
+    connection.write(encodeFrame(flotillapb.CommandBatch, flotillapb.CommandBatch.create({ commands })));
   const answers = () => batches.flatMap((batch) => batch.answers);
   return { store, server, connection, send, answers, batches, ends, logger, runtime };
 }
@@ -125,7 +125,9 @@ it('shows a caller that it lives while it has too much to do to listen', async (
   const greeting = Buffer.concat([commandOpening, textFrame('7')]);
   // More commands than the stream sets aside while they wait.
   const commands = Array.from({ length: 20 }, (_, at) => put(at + 1, 'a'));
-  socket.write(Buffer.concat([greeting, encodeFrame(flotillapb.CommandBatch, { commands })]));
+  socket.write(
+    Buffer.concat([greeting, encodeFrame(flotillapb.CommandBatch, flotillapb.CommandBatch.create({ commands }))]),
+  );
   const accepted = Buffer.concat([commandOpening, emptyFrame]);
   await until(() => heard.length > accepted.length);
   expect(heard).toEqual(Buffer.concat([accepted, emptyFrame]));
@@ -154,7 +156,10 @@ it('reads no more while its answers do not get away, and goes on when they do', 
     for (let count = 0; count < 5; count += 1) {
       sent += 1;
       socket.write(
-        encodeFrame(flotillapb.CommandBatch, { commands: [{ id: sent, method: CommandMethod.RawGet, request }] }),
+        encodeFrame(
+          flotillapb.CommandBatch,
+          flotillapb.CommandBatch.create({ commands: [{ id: sent, method: CommandMethod.RawGet, request }] }),
+        ),
       );
       await runtime.timers.sleep(5);
     }
@@ -179,7 +184,7 @@ it('goes on serving others whatever a connection brings', async () => {
   const good = Buffer.concat([
     commandOpening,
     textFrame('7'),
-    encodeFrame(flotillapb.CommandBatch, { commands: [put(1, 'a')] }),
+    encodeFrame(flotillapb.CommandBatch, flotillapb.CommandBatch.create({ commands: [put(1, 'a')] })),
   ]);
   const ends: Promise<unknown>[] = [];
   for (let count = 0; count < 200; count += 1) {

@@ -56,7 +56,7 @@ class StreamBench {
   }
 
   send(...commands: readonly flotillapb.Command[]): void {
-    this.call.write({ commands });
+    this.call.write(flotillapb.CommandBatch.create({ commands }));
   }
 
   async answersOf(count: number): Promise<readonly flotillapb.CommandAnswer[]> {

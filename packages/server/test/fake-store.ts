@@ -20,6 +20,8 @@ export const testContext = {
   peer: testPeer,
   term: 0,
   replicaRead: false,
+  maxExecutionDurationMs: undefined,
+  maxWaitMs: undefined,
 };
 
 /** A snapshot that arrived, or a part of it. */

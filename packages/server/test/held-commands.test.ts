@@ -51,7 +51,13 @@ function served(method: flotillapb.CommandMethod, count: number, answer: object,
   // Field 15 is unknown, and stands for the context of a real command.
   const request = Buffer.concat([Buffer.of(0x7a, 16), Buffer.alloc(16)]);
   stream.take(
-    Buffer.from(CommandBatch.encode({ commands: Array.from({ length: count }, (_, id) => ({ id, method, request })) })),
+    Buffer.from(
+      CommandBatch.encode(
+        flotillapb.CommandBatch.create({
+          commands: Array.from({ length: count }, (_, id) => ({ id, method, request })),
+        }),
+      ),
+    ),
   );
   const answerAll = async (): Promise<void> => {
     const count = answered.length + waiting.length;
@@ -122,7 +128,13 @@ test('an answer tells how long its command has waited at the door', async () => 
 
 test('a command that waits at the door never begins once its caller has given up, or its stream has ended', async () => {
   const { answers, door, stream, waiting, world } = served(CommandMethod.RawPut, 6, { error: '' }, narrow);
-  stream.take(Buffer.from(CommandBatch.encode({ commands: [], givenUp: { ids: [0, 2, 3] }, refusedCalls: 7 })));
+  stream.take(
+    Buffer.from(
+      CommandBatch.encode(
+        flotillapb.CommandBatch.create({ commands: [], givenUp: { ids: [0, 2, 3] }, refusedCalls: 7 }),
+      ),
+    ),
+  );
   await world.advance(1);
   expect(answers.map(({ id }) => id)).toEqual([2, 3]);
   expect(kvrpcpb.RawPutResponse.decode(answers[0]!.response).regionError?.serverIsBusy?.reason).toBe('overloaded');

@@ -1,5 +1,5 @@
 import { createMachineClient, type MachineClient, type RawClientConfig } from '@flotilla/client';
-import { flotillapb, metapb } from '@flotilla/protocol';
+import { flotillapb, kvrpcpb, metapb } from '@flotilla/protocol';
 import { Client, credentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
@@ -90,7 +90,9 @@ it('refuses what is out of its limits, another cluster, and machines that it doe
     regionEpoch: { confVer: 1, version: 1 },
     peer: metapb.Peer.create({ id: 11, storeId: 1 }),
   };
-  const noKey = flotillapb.MachineCallRequest.create({ context: { ...context, term: 0, replicaRead: false } });
+  const noKey = flotillapb.MachineCallRequest.create({
+    context: kvrpcpb.Context.create({ ...context, term: 0, replicaRead: false }),
+  });
   await expect(call(flotillapb.Machines.call, noKey)).rejects.toMatchObject({
     code: 3,
     details: expect.stringMatching(/key/),
@@ -106,7 +108,7 @@ it('refuses what is out of its limits, another cluster, and machines that it doe
       stream.on('error', ({ code }: { readonly code?: number }) => resolve([...seen, code]));
       stream.on('end', () => resolve([...seen, 0]));
     });
-  const full = { ...context, term: 0, replicaRead: false };
+  const full = kvrpcpb.Context.create({ ...context, term: 0, replicaRead: false });
   expect(await read(flotillapb.MachineSubscribeRequest.create({ context: full, key }))).toEqual([store.region.id, 0]);
   expect(await read(flotillapb.MachineSubscribeRequest.create({ key }))).toEqual([3]);
 });

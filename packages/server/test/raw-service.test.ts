@@ -216,12 +216,27 @@ describe('input limits', () => {
 
   it.each([
     ['context', kvrpcpb.RawGetRequest.create({ key: bytes('a') })],
-    ['context.region_id', kvrpcpb.RawGetRequest.create({ key: bytes('a'), context: { ...testContext, regionId: 0 } })],
+    [
+      'context.region_id',
+      kvrpcpb.RawGetRequest.create({
+        key: bytes('a'),
+        context: kvrpcpb.Context.create({ ...testContext, regionId: 0 }),
+      }),
+    ],
     [
       'context.region_epoch',
-      kvrpcpb.RawGetRequest.create({ key: bytes('a'), context: { ...testContext, regionEpoch: undefined } }),
+      kvrpcpb.RawGetRequest.create({
+        key: bytes('a'),
+        context: kvrpcpb.Context.create({ ...testContext, regionEpoch: undefined }),
+      }),
     ],
-    ['context.peer', kvrpcpb.RawGetRequest.create({ key: bytes('a'), context: { ...testContext, peer: undefined } })],
+    [
+      'context.peer',
+      kvrpcpb.RawGetRequest.create({
+        key: bytes('a'),
+        context: kvrpcpb.Context.create({ ...testContext, peer: undefined }),
+      }),
+    ],
   ])('refuses a request without %s', async (field, request) => {
     const { call } = await startTestServer();
     await expect(call(TinyKv.rawGet, request)).rejects.toMatchObject({

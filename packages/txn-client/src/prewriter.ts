@@ -210,7 +210,7 @@ export class Prewriter {
     let open = group;
     let maxItems = group.length;
     while (open.length > 0) {
-      let answer: GroupAnswer<RoutableMutation, kvrpcpb.WholePrewriteResponse>;
+      let answer: GroupAnswer<RoutableMutation, kvrpcpb.PrewriteResponse>;
       try {
         answer = await requests.group(open.length > maxItems ? open.slice(0, maxItems) : open, request, time.options);
       } catch (error) {

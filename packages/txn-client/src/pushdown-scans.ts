@@ -49,7 +49,7 @@ export class PushdownScans {
   /** Asks the region of `clusterKey` for a page of a scan. Resolves with `undefined` if that has to be a plain scan. */
   async scanRange(
     clusterKey: Uint8Array,
-    scan: kvrpcpb.WholeScanRequest,
+    scan: kvrpcpb.ScanRequest,
     { isLong = false, wantsMiddle = false }: ScanPage,
     selection: PushdownSelection | undefined,
     time: CallTime,

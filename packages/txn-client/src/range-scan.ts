@@ -43,7 +43,7 @@ export interface ScanPage {
 /** A page as one region has answered it. */
 export interface ScanAnswer {
   readonly region: metapb.Region;
-  readonly response: kvrpcpb.WholeScanResponse;
+  readonly response: kvrpcpb.ScanResponse;
   /** Set if the store has selected the pairs: their totals, which are empty unless some were asked for. */
   readonly totals?: Uint8Array | undefined;
   /** The pairs from which the store has selected, if it tells. */

@@ -414,7 +414,7 @@ export class SnapshotReader {
   /** Reads the beginning of a pushdown scan's page by a scan. */
   async #scanInstead(
     key: Uint8Array,
-    request: kvrpcpb.WholeScanRequest,
+    request: kvrpcpb.ScanRequest,
     selection: PushdownSelection | undefined,
     time: CallTime,
   ): Promise<ScanAnswer> {

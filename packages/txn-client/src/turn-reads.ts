@@ -27,7 +27,7 @@ interface Pending<Type, Request, Response> {
 }
 
 type Get = Pending<'get', kvrpcpb.GetRequest, kvrpcpb.GetResponse>;
-type Scan = Pending<'scan', kvrpcpb.ScanRequest, kvrpcpb.WholeScanResponse> & Routable;
+type Scan = Pending<'scan', kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> & Routable;
 type Read = Get | Scan;
 
 /** The reads of a request in one region. */
@@ -78,7 +78,7 @@ export class TurnReads {
     clusterKey: Uint8Array,
     request: kvrpcpb.ScanRequest,
     time: CallTime,
-  ): Promise<RegionAnswer<kvrpcpb.WholeScanResponse>> {
+  ): Promise<RegionAnswer<kvrpcpb.ScanResponse>> {
     return new Promise((resolveAnswer, reject) => {
       const resolve: Scan['resolve'] = (response, region) => resolveAnswer({ region, response });
       this.#add({ type: 'scan', clusterKey, request, time, at: 0, resolve, reject });

@@ -9,7 +9,7 @@ test('the timestamps of two answers that come together both count as just given,
   let requests = 0;
   const allocateTimestamps = async () => {
     requests += 1;
-    const timestamp = { physical: requests, logical: 0 };
+    const timestamp = { physical: requests, logical: 0, leadMs: undefined };
     await answered;
     return timestamp;
   };

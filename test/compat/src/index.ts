@@ -9,5 +9,4 @@ export {
   testedReleases,
   testedReleasesSince,
 } from './released-build.ts';
-export { releasedFields } from './released-fields.ts';
 export { checkoutRoot, commandsOf, type Package, packageAt, publicPackages } from './workspace.ts';

@@ -144,7 +144,7 @@ test('somebody without rights gets nothing of any command, over gRPC and without
   const client = openClient(address(), runtime);
   const { path, requestSerialize, responseDeserialize } = Commands.run;
   const call = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
-  call.write({ commands });
+  call.write(flotillapb.CommandBatch.create({ commands }));
   call.end();
   const answers: flotillapb.CommandAnswer[] = [];
   for await (const batch of call) answers.push(...(batch as flotillapb.CommandAnswerBatch).answers);
@@ -158,7 +158,8 @@ test('somebody without rights gets nothing of any command, over gRPC and without
     const { signal } = new AbortController();
     const onFrame = (payload: Buffer): void => resolve(flotillapb.CommandAnswerBatch.decode(payload).answers);
     openFramedConnection({ ...options, ...limits, signal }, { onFrame, onDrain: () => {}, onEnd: reject }).then(
-      (connection) => connection?.write(encodeFrame(flotillapb.CommandBatch, { commands })),
+      (connection) =>
+        connection?.write(encodeFrame(flotillapb.CommandBatch, flotillapb.CommandBatch.create({ commands }))),
       reject,
     );
   });

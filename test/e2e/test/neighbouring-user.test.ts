@@ -133,9 +133,11 @@ async function connectAs(name: string, guide = name) {
     if (number === undefined) return [];
     const { path, requestSerialize, responseDeserialize } = flotillapb.Commands.run;
     const stream = own.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
-    stream.end({
-      commands: requests.map((each, id) => ({ id, method: number, request: method.requestSerialize(each) })),
-    });
+    stream.end(
+      flotillapb.CommandBatch.create({
+        commands: requests.map((each, id) => ({ id, method: number, request: method.requestSerialize(each) })),
+      }),
+    );
     const answers = ((await stream.toArray()) as flotillapb.CommandAnswerBatch[]).flatMap((batch) => batch.answers);
     expect(answers).toHaveLength(requests.length);
     return answers.filter(({ code }) => code === 0).map(({ response }) => response);
@@ -379,7 +381,7 @@ test('the token key and the password hashes are given to nobody, not even to roo
     for (const account of [{ tokenKey: {} }, { login: { name: 'root' } }]) {
       const query = Query.encode(Query.create({ account: AccountQuery.create(account) }));
       expect((await user.machine(query, true)).code).toBe(denied);
-      for (const subscription of [{ query }, { accounts: {} }, { dump: {} }]) {
+      for (const subscription of [{ query }, { accounts: {} }, { dump: { afterRevision: undefined } }]) {
         const stream = await user.subscribe(Subscription.encode(Subscription.create(subscription)));
         await expect(stream.toArray()).rejects.toMatchObject({ code: denied });
       }
@@ -409,7 +411,7 @@ test("a user cannot decide another's running transaction, and gets past an aband
   const context = await root.contextOf(clusterKeyOf(primary));
   const prewrite = async (lockTtl: number, ...locked: Uint8Array[]): Promise<bigint> => {
     const startVersion = await root.now();
-    const mutations = locked.map((key) => ({ op: kvrpcpb.Op.Put, key, value: bytes('7') }));
+    const mutations = locked.map((key) => kvrpcpb.Mutation.create({ op: kvrpcpb.Op.Put, key, value: bytes('7') }));
     expect(
       (await root.call(TinyKv.kvPrewrite, { context, mutations, primaryLock: primary, startVersion, lockTtl })).answer
         ?.errors,
@@ -466,7 +468,9 @@ test("a user's locks under the start of another's transaction do not decide that
   const startVersion = await root.now();
   const context = await root.contextOf(clusterKeyOf(bytes('bonus')));
   const prewrite = (user: User, ...locked: string[]) => {
-    const mutations = locked.map((key) => ({ op: kvrpcpb.Op.Put, key: bytes(key), value: bytes('9') }));
+    const mutations = locked.map((key) =>
+      kvrpcpb.Mutation.create({ op: kvrpcpb.Op.Put, key: bytes(key), value: bytes('9') }),
+    );
     return user.call(TinyKv.kvPrewrite, {
       context,
       mutations,

@@ -9,8 +9,6 @@ import {
   publicPackages,
   type Release,
   type ReleaseNumber,
-  releasedFields,
-  releaseNumbers,
   sentenceOf,
   testedReleases,
 } from '../../compat/src/index.ts';
@@ -37,17 +35,4 @@ test.for(testedReleases)(
     expect([...commands.keys()]).toEqual(expect.arrayContaining(['flotilla', 'flotilla-node', 'flotilla-scheduler']));
     expect((await compareCommands(commands, commandsOf(current))).map(sentenceOf)).toEqual([]);
   },
-);
-
-test.runIf(testedReleases === releaseNumbers)(
-  'the code generator knows the fields that each message had in its first release',
-  async (context) => {
-    const releases: Release[] = [];
-    for (const number of releaseNumbers) releases.push(await releaseOf(number, context));
-    const fields = await releasedFields(releases);
-    await expect(fields).toMatchFileSnapshot(
-      join(checkoutRoot, 'packages', 'protocol', 'proto', 'released-fields.txt'),
-    );
-  },
-  600_000,
 );

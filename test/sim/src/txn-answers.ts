@@ -54,7 +54,7 @@ export class TxnAnswers {
       return { name, readAt, isRolledBack: this.#rolledBack.has(name) };
     });
     return (response) => {
-      const { errors, minCommitTs, onePcCommitTs, regionError } = response as kvrpcpb.WholePrewriteResponse;
+      const { errors, minCommitTs, onePcCommitTs, regionError } = response as kvrpcpb.PrewriteResponse;
       if (errors.length > 0 || regionError !== undefined) return;
       const commit = onePcCommitTs || minCommitTs;
       for (const { isRolledBack, name, readAt } of keys) {

@@ -4,7 +4,6 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, resolve } from 'node:path';
-import { readLaterFields } from './later-fields.mjs';
 import { renderModule } from './module.mjs';
 
 const [protoDirectory, outputDirectory] = process.argv.slice(2);
@@ -22,7 +21,6 @@ function load(file, options) {
   return root.loadSync(file, options).resolveAll();
 }
 
-const laterFields = readLaterFields(protoDirectory);
 rmSync(outputDirectory, { recursive: true, force: true });
 mkdirSync(outputDirectory, { recursive: true });
 for (const file of readdirSync(protoDirectory).filter((name) => name.endsWith('.proto'))) {
@@ -36,7 +34,6 @@ for (const file of readdirSync(protoDirectory).filter((name) => name.endsWith('.
       root.lookup(name),
       file,
       (type, id) => asWritten.lookupType(type.fullName).fieldsById[id].name,
-      laterFields,
     ),
   );
 }

@@ -1,5 +1,4 @@
 // Renders one message: its interface, defaults, encoder and decoder.
-import { hasDefault } from './later-fields.mjs';
 import { referenceTo } from './reference.mjs';
 
 const SCALARS = {
@@ -14,21 +13,24 @@ const SCALARS = {
   string: { ts: 'string', zero: "''", wire: 2, read: 'readString' },
 };
 
+/** A single message, and a member of a `oneof`, are `undefined` when they are not set. */
+function hasDefault(field) {
+  return field.repeated || (field.partOf === null && field.resolvedType?.fieldsArray === undefined);
+}
+
 /** Everything the templates need to know of one field. */
-function describe(protobuf, field, packageName, { isLater, hasWholeForm }) {
+function describe(protobuf, field, packageName) {
   if (field.map) throw new Error(`${field.fullName}: map fields are not supported`);
   const base = {
     name: field.name,
     id: field.id,
     repeated: field.repeated,
     optional: !hasDefault(field),
-    later: isLater(field),
     rivals: (field.partOf?.oneof ?? []).filter((name) => name !== field.name),
   };
   if (field.resolvedType instanceof protobuf.Type) {
     const reference = referenceTo(field.resolvedType, packageName);
-    const whole = hasWholeForm(field.resolvedType) ? referenceTo(field.resolvedType, packageName, 'Whole') : undefined;
-    return { ...base, kind: 'message', ts: reference, whole, reference, wire: 2 };
+    return { ...base, kind: 'message', ts: reference, reference, wire: 2 };
   }
   if (field.resolvedType instanceof protobuf.Enum) {
     const reference = referenceTo(field.resolvedType, packageName);
@@ -62,51 +64,19 @@ function descriptionOf(field, protoName) {
   return `{ ${parts.join(', ')} }`;
 }
 
-function typeOf(field, element) {
-  if (field.repeated) return `readonly ${element}[]`;
-  return field.optional ? `${element} | undefined` : element;
+function typeOf(field) {
+  if (field.repeated) return `readonly ${field.ts}[]`;
+  return field.optional ? `${field.ts} | undefined` : field.ts;
 }
 
-/** The field as programs give it. */
 function memberOf(field) {
-  if (!field.later) return `  readonly ${field.name}: ${typeOf(field, field.ts)};`;
-  return `  readonly ${field.name}?: ${typeOf(field, field.ts)}${field.optional ? '' : ' | undefined'};`;
+  return `  readonly ${field.name}: ${typeOf(field)};`;
 }
 
-/** The interface of the message as `create` and `decode` give it, with only the fields in which it promises more. */
-function renderWholeForm(name, fields) {
-  const members = fields
-    .filter((field) => field.whole !== undefined || (field.later && !field.optional))
-    .map((field) => {
-      const mark = field.later && field.optional ? '?' : '';
-      return `  readonly ${field.name}${mark}: ${typeOf(field, field.whole ?? field.ts)};`;
-    });
-  return `/** A \`${name}\` as \`create\` and \`decode\` give it: fields that may be left out have their defaults. */
-export interface Whole${name} extends ${name} {\n${members.join('\n')}\n}\n\n`;
-}
-
-/** The value that `create` gives a field. Messages inside are completed too, if they may lack fields. */
+/** The value that `create` gives a field. */
 function createdValue(field) {
   const given = `fields?.${field.name}`;
-  if (field.whole === undefined) return field.optional ? given : `${given} ?? ${defaultOf(field)}`;
-  if (field.repeated) return `completeAll(${field.reference}, ${given} ?? [])`;
-  return `${given} && complete(${field.reference}, fields.${field.name})`;
-}
-
-function renderIsWhole(name, fields) {
-  const conditions = fields.flatMap((field) => {
-    const value = `message.${field.name}`;
-    const isGiven = field.later && !field.optional ? [`${value} !== undefined`] : [];
-    if (field.whole === undefined) return isGiven;
-    const test = `${field.reference}.isWhole`;
-    return [...isGiven, field.repeated ? `${value}.every(${test})` : `(${value} === undefined || ${test}(${value}))`];
-  });
-  return `\n  isWhole(message): message is Whole${name} {\n    return ${conditions.join(' && ')};\n  },`;
-}
-
-function defaultOf(field) {
-  if (field.repeated) return '[]';
-  return field.optional ? 'undefined' : field.zero;
+  return field.optional ? given : `${given} ?? ${field.repeated ? '[]' : field.zero}`;
 }
 
 function readExpression(field) {
@@ -133,9 +103,6 @@ function isSetExpression(field, value) {
 
 function encodeField(field) {
   const value = `message.${field.name}`;
-  if (field.later && !field.optional) {
-    return `    if (${value} !== undefined) {\n${encodeField({ ...field, later: false }).replace(/^/gm, '  ')}\n    }`;
-  }
   const tag = (wire) => `writeTag(writer, ${((field.id << 3) | wire) >>> 0})`;
   if (!field.repeated)
     return `    if (${isSetExpression(field, value)}) ${writeStatement(field, value, tag(field.wire))}`;
@@ -163,26 +130,19 @@ function decodeField(field) {
 }
 
 /** Interface, fields, `create`, `encode` and `decode` of one message; `protoNameOf` tells a field's name as it is in its file. */
-export function renderMessage(protobuf, type, packageName, protoNameOf, laterFields) {
+export function renderMessage(protobuf, type, packageName, protoNameOf) {
   const name = referenceTo(type, packageName);
   // In the order of their numbers, as every other implementation writes them.
   const sorted = [...type.fieldsArray].sort((left, right) => left.id - right.id);
-  const fields = sorted.map((field) => describe(protobuf, field, packageName, laterFields));
-  const hasGrown = laterFields.hasWholeForm(type);
-  const mutable = fields.map(
-    (field) => `${field.name}: ${typeOf(field, field.whole ?? field.ts).replace('readonly ', '')}`,
-  );
+  const fields = sorted.map((field) => describe(protobuf, field, packageName));
+  const mutable = fields.map((field) => `${field.name}: ${typeOf(field).replace('readonly ', '')}`);
   // Field by field: a spread over the defaults is a call into V8's runtime, and costs ten times as much. Decoding begins with
   // `create` too: from a literal of constants V8 would go on making objects of an outdated shape once a field has held a large number.
   const given = fields.map((field) => `${field.name}: ${createdValue(field)}`);
-  const codec = hasGrown ? `GrownCodec<${name}, Whole${name}>` : `Codec<${name}>`;
-  const begun = hasGrown
-    ? `earlier !== undefined && ${name}.isWhole(earlier) ? earlier : ${name}.create(earlier)`
-    : `earlier ?? ${name}.create()`;
   const unused = fields.length === 0;
   return `export interface ${name} {\n${fields.map(memberOf).join('\n')}\n}
 
-${hasGrown ? renderWholeForm(name, fields) : ''}export const ${name}: ${codec} = {${hasGrown ? renderIsWhole(name, fields) : ''}
+export const ${name}: Codec<${name}> = {
   fields() {
     return [${fields.map((field) => descriptionOf(field, protoNameOf(type, field.id))).join(', ')}];
   },
@@ -200,7 +160,7 @@ ${fields.map(encodeField).join('\n')}
     return decodeWhole(${name}, '${packageName}.${name}', bytes);
   },
   decodeFrom(reader, end, earlier) {
-    const message = (${begun}) as { ${mutable.join('; ')} };
+    const message = (earlier ?? ${name}.create()) as { ${mutable.join('; ')} };
     while (reader.pos < end) {
       const tag = reader.tag();
       switch (tag) {

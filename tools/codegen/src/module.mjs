@@ -58,8 +58,6 @@ export const ${service.name} = {\n${methods.join('\n')}\n} as const;\n`;
 const wireNames = [
   'WireError',
   'checkEnd',
-  'complete',
-  'completeAll',
   'countPart',
   'decodeWhole',
   'emptyBytes',
@@ -81,7 +79,7 @@ const wireNames = [
 ];
 
 /** The whole module as text. */
-export function renderModule(protobuf, namespace, file, protoNameOf, laterFields) {
+export function renderModule(protobuf, namespace, file, protoNameOf) {
   // Services come last: their definitions hold the codecs of the messages.
   const items = flatten(protobuf, namespace).sort(
     (a, b) => Number(a instanceof protobuf.Service) - Number(b instanceof protobuf.Service),
@@ -92,10 +90,10 @@ export function renderModule(protobuf, namespace, file, protoNameOf, laterFields
   const bodies = items.map((item) => {
     if (item instanceof protobuf.Enum) return renderEnum(item, namespace.name);
     if (item instanceof protobuf.Service) return renderService(item, namespace.name);
-    return renderMessage(protobuf, item, namespace.name, protoNameOf, laterFields);
+    return renderMessage(protobuf, item, namespace.name, protoNameOf);
   });
   const text = bodies.join('\n');
-  const wire = ['type Codec', 'type GrownCodec', ...wireNames].filter((name) =>
+  const wire = ['type Codec', ...wireNames].filter((name) =>
     new RegExp(`(?<![.'])\\b${name.replace('type ', '')}\\b(?!\\??:)`).test(text),
   );
   return `// Generated from ${file}; edit that file instead.\n${imports.join('\n')}${imports.length > 0 ? '\n' : ''}${

@@ -14,7 +14,7 @@ const stateNames = new Map([
 /** The steps about what the scheduler keeps and gives out: ids, timestamps, stores, schedulers. */
 export class ServiceSteps {
   readonly #cluster: StatedCluster;
-  #latest: schedulerpb.Timestamp = { physical: -1, logical: 0 };
+  #latest: schedulerpb.Timestamp = { physical: -1, logical: 0, leadMs: undefined };
   #lastId = 0;
 
   constructor(cluster: StatedCluster) {

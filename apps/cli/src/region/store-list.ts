@@ -30,7 +30,7 @@ export const storeList: Command<StoreListArguments> = (context, { store, watch }
     return exitCode.ok;
   });
 
-function renderStores(stores: readonly flotillapb.WholeStoreInfo[], terminal: Terminal): string {
+function renderStores(stores: readonly flotillapb.StoreInfo[], terminal: Terminal): string {
   const table = new TextTable(terminal, [
     ...['store', 'address', 'state', 'last heartbeat', 'leaders', 'regions', 'size', 'score', 'capacity', 'available'],
     ...['snapshots s/r/a', 'restrictions'],
@@ -58,17 +58,17 @@ function renderStores(stores: readonly flotillapb.WholeStoreInfo[], terminal: Te
 }
 
 /** Describes why a store currently receives no leaders or replicas. */
-function barText({ takesNoLeaders: leaders, takesNoReplicas: replicas }: flotillapb.WholeStoreInfo): string {
+function barText({ takesNoLeaders: leaders, takesNoReplicas: replicas }: flotillapb.StoreInfo): string {
   if (leaders !== '' && leaders === replicas) return `no leaders or replicas: ${leaders}`;
   return [leaders && `no leaders: ${leaders}`, replicas && `no replicas: ${replicas}`].filter(Boolean).join('; ');
 }
 
 /** The last report of a removed store is out of date. */
-function reportedRegions({ stats, store }: flotillapb.WholeStoreInfo): number | undefined {
+function reportedRegions({ stats, store }: flotillapb.StoreInfo): number | undefined {
   return store?.state === metapb.StoreState.Tombstone ? 0 : stats?.regionCount;
 }
 
-function storeJson(info: flotillapb.WholeStoreInfo): unknown {
+function storeJson(info: flotillapb.StoreInfo): unknown {
   const { store, stats, liveness, silentMs } = info;
   return {
     id: store?.id ?? 0,

@@ -216,7 +216,7 @@ export class ArchiveWriter {
     return this.#session?.schedule.hasRemovedOldFiles === true;
   }
 
-  status(): flotillapb.WholeArchiveStatus {
+  status(): flotillapb.ArchiveStatus {
     const { intervalMs = defaultIntervalMs, keyFile, url } = this.settings;
     const { clock } = this.#runtime;
     const { failure } = this.#progress;

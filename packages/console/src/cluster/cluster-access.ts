@@ -62,7 +62,7 @@ export class ClusterAccess {
   readonly #runtime: Runtime;
   readonly #closing = new AbortController();
   #operators: Promise<OperatorClient> | undefined;
-  #stores: readonly flotillapb.WholeStoreInfo[] = [];
+  #stores: readonly flotillapb.StoreInfo[] = [];
   #channels: StoreChannels | undefined;
   #client: RawClient | undefined;
   #transactions: (TransactionClient<Uint8Array> & QueueCalls) | undefined;
@@ -95,7 +95,7 @@ export class ClusterAccess {
   }
 
   /** All stores. @throws {SchedulerError} when the scheduler does not answer. */
-  async listStores(): Promise<readonly flotillapb.WholeStoreInfo[]> {
+  async listStores(): Promise<readonly flotillapb.StoreInfo[]> {
     this.#stores = await (await this.operators()).listStores();
     return this.#stores;
   }

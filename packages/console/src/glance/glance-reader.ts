@@ -31,7 +31,7 @@ export class GlanceReader {
   readonly #nowMs: () => number;
   readonly #traffic = new TrafficSeries({ intervalMs: trafficIntervalMs, keptMs: trafficKeptMs });
   readonly #sums = new RegionSums();
-  #stores: readonly flotillapb.WholeStoreInfo[] = [];
+  #stores: readonly flotillapb.StoreInfo[] = [];
   #lastRegions: RegionSnapshot | undefined;
   /** The states of the stores when the tolerance was last asked for. */
   #judgedStates = '';
@@ -109,7 +109,7 @@ export class GlanceReader {
     return asking?.catch(() => undefined);
   }
 
-  #storeCondition(info: flotillapb.WholeStoreInfo): StoreCondition[] {
+  #storeCondition(info: flotillapb.StoreInfo): StoreCondition[] {
     const { store } = info;
     if (store === undefined) return [];
     const {
@@ -148,7 +148,7 @@ export class GlanceReader {
     });
   }
 
-  get #presentStores(): readonly flotillapb.WholeStoreInfo[] {
+  get #presentStores(): readonly flotillapb.StoreInfo[] {
     return this.#stores.filter(({ store }) => store?.state !== metapb.StoreState.Tombstone);
   }
 
@@ -156,7 +156,7 @@ export class GlanceReader {
   #askAll(): Promise<string | undefined> {
     this.#asking ??= (async () => {
       const refusal = await this.#askScheduler();
-      const idsOf = (infos: readonly flotillapb.WholeStoreInfo[]) => infos.map(({ store }) => store?.id ?? 0);
+      const idsOf = (infos: readonly flotillapb.StoreInfo[]) => infos.map(({ store }) => store?.id ?? 0);
       const removed = this.#stores.filter(({ store }) => store?.state === metapb.StoreState.Tombstone);
       await this.#memory.refresh(idsOf(this.#presentStores), idsOf(removed), this.#nowMs());
       return refusal;
@@ -178,7 +178,7 @@ export class GlanceReader {
     }
   }
 
-  #storeGlance(info: flotillapb.WholeStoreInfo, regionBytes: ReadonlyMap<number, number>): StoreGlance {
+  #storeGlance(info: flotillapb.StoreInfo, regionBytes: ReadonlyMap<number, number>): StoreGlance {
     const { store, stats, liveness, silentMs } = info;
     const id = store?.id ?? 0;
     const told = this.#memory.stores.get(id);
@@ -212,7 +212,7 @@ function toleranceGlance({ hosts, mustStay, reason, tolerates, zones }: Toleranc
 /** What the node says itself, or else what the scheduler remembers of it. */
 function releaseOfStore(
   id: number,
-  known: readonly flotillapb.WholeStoreInfo[],
+  known: readonly flotillapb.StoreInfo[],
   asked: readonly AskedStore[] = [],
 ): string | undefined {
   const own = asked.find(({ store }) => store.id === id)?.status?.version;
@@ -231,7 +231,7 @@ function archiveGlance(status: flotillapb.ArchiveStatus): ArchiveGlance {
   return { url, lagMs, keepMs, isEncrypted, fullBackupAtMs, isBackingUp, storeId, restorable };
 }
 
-function stateOf({ store }: flotillapb.WholeStoreInfo, told: RememberedStore | undefined): StoreGlance['state'] {
+function stateOf({ store }: flotillapb.StoreInfo, told: RememberedStore | undefined): StoreGlance['state'] {
   if (store?.state === metapb.StoreState.Tombstone) return 'gone';
   if (told?.refusal !== undefined) return 'silent';
   return store?.state === metapb.StoreState.Offline ? 'leaving' : 'up';

@@ -1,4 +1,4 @@
-import type { flotillapb, schedulerpb } from '@flotilla/protocol';
+import { flotillapb, type schedulerpb } from '@flotilla/protocol';
 import type { StoreMetricsSnapshot } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import { busiest, HeatCounter } from './heat-counter.ts';
@@ -84,19 +84,19 @@ export class StoreHistory {
   }
 
   /** Answers a request for this store's samples, the unfinished minute included, or for those of a copy. */
-  read({ copyOf = 0, sinceMs, maxHeatRegions: most }: flotillapb.StoreHistoryRequest): flotillapb.StoreHistoryResponse {
+  read({ copyOf, sinceMs, maxHeatRegions: most }: flotillapb.StoreHistoryRequest): flotillapb.StoreHistoryResponse {
     const present = most === 0 ? undefined : this.#heatCounter.look(this.#minuteAtMs);
     const own = { traffic: this.#traffic, heat: present === undefined ? this.#heat : [...this.#heat, present] };
     const samples = copyOf === 0 ? own : this.copies.of(copyOf);
     const heat = most === 0 ? [] : samples.heat.filter(({ atMs }) => atMs > sinceMs);
-    return {
+    return flotillapb.StoreHistoryResponse.create({
       copyOf,
       traffic: samples.traffic.filter(({ atMs }) => atMs > sinceMs),
       heat: heat.map(({ atMs, regions }) => ({ atMs, regions: busiest(regions, most) })),
       inconsistencies: this.#store?.metrics().inconsistencies ?? 0,
       damage: this.#damage?.(),
       ...this.#troubles?.(),
-    };
+    });
   }
 
   /** Takes no more samples; resolves when those that were taken are written. */
@@ -107,7 +107,7 @@ export class StoreHistory {
 
   #sample(traffic: flotillapb.TrafficSample): void {
     this.#traffic.push(traffic);
-    this.#file.append({ traffic: [traffic], heat: [], inconsistencies: 0 });
+    this.#file.append(flotillapb.StoreHistoryResponse.create({ traffic: [traffic] }));
     const minuteAtMs = minuteOf(traffic.atMs);
     if (minuteAtMs !== this.#minuteAtMs) {
       const heat = this.#heatCounter.look(this.#minuteAtMs);
@@ -115,7 +115,7 @@ export class StoreHistory {
       this.#minuteAtMs = minuteAtMs;
       if (heat !== undefined) {
         this.#heat.push(heat);
-        this.#file.append({ traffic: [], heat: [heat], inconsistencies: 0 });
+        this.#file.append(flotillapb.StoreHistoryResponse.create({ heat: [heat] }));
       }
     }
     this.#forget();

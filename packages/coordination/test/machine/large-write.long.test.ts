@@ -121,7 +121,9 @@ test('a dump that begins between two steps has the revisions that readers have s
   const { DumpPiece, Subscription } = coordinationpb;
   let piece: Promise<Uint8Array | undefined> | undefined;
   await replica.applyInSteps({ deleteRange }, () => {
-    piece ??= replica.machine.subscribe(Subscription.encode(Subscription.create({ dump: {} }))).next();
+    piece ??= replica.machine
+      .subscribe(Subscription.encode(Subscription.create({ dump: coordinationpb.DumpRequest.create() })))
+      .next();
   });
   await replica.write();
   expect(DumpPiece.decode((await piece)!).changes[count]?.revision).toBe(5_002n);

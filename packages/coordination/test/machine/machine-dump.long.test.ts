@@ -8,7 +8,9 @@ const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 
 async function* dumpOf(replica: MachineReplica): AsyncGenerator<coordinationpb.DumpPiece> {
   const subscription = replica.machine.subscribe(
-    coordinationpb.Subscription.encode(coordinationpb.Subscription.create({ dump: {} })),
+    coordinationpb.Subscription.encode(
+      coordinationpb.Subscription.create({ dump: coordinationpb.DumpRequest.create() }),
+    ),
   );
   for (let piece = await subscription.next(); piece !== undefined; piece = await subscription.next()) {
     yield coordinationpb.DumpPiece.decode(piece);

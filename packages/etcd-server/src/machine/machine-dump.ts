@@ -3,7 +3,11 @@ import type { MachineAccess } from './machine-access.ts';
 
 /** Everything that the machine keeps, in pieces: accounts and leases before the history of keys. */
 export async function* readDump(machine: MachineAccess, signal: AbortSignal): AsyncGenerator<coordinationpb.DumpPiece> {
-  const stream = machine.follow(coordinationpb.Subscription.encode(coordinationpb.Subscription.create({ dump: {} })));
+  const stream = machine.follow(
+    coordinationpb.Subscription.encode(
+      coordinationpb.Subscription.create({ dump: coordinationpb.DumpRequest.create() }),
+    ),
+  );
   const end = (): void => stream.close();
   signal.addEventListener('abort', end, { once: true });
   try {

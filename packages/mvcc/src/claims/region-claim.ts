@@ -102,7 +102,12 @@ export class RegionClaim {
     const claimHolder = `transaction ${this.age} of ${clientText(clientOf(this.context))}, which has had its claim for ${Math.round(this.heldMs)} ms`;
     return errorpb.Error.create({
       message: 'a transaction that has lost a run has the key to itself',
-      serverIsBusy: { reason: 'key is claimed', claim: this.name, claimedKey: key, claimHolder },
+      serverIsBusy: errorpb.ServerIsBusy.create({
+        reason: 'key is claimed',
+        claim: this.name,
+        claimedKey: key,
+        claimHolder,
+      }),
     });
   }
 

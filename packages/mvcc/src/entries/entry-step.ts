@@ -82,11 +82,11 @@ const noRows: readonly RowWrite[] = [];
 const leftToTransaction: Decision = { answer: { needsTransaction: true } };
 const tooManyValues = errorpb.Error.create({
   message: 'the conditions of many writes have failed on large values',
-  serverIsBusy: { reason: 'large answers' },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'large answers' }),
 });
 const commitAhead = errorpb.Error.create({
   message: 'the key has a commit that is later than the timestamp of this write',
-  serverIsBusy: { reason: 'commit ahead' },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'commit ahead' }),
 });
 
 /** Decides the writes of one step in their order. A write sees the earlier ones of the same step. */

@@ -16,7 +16,7 @@ export function mayComputeIn({ knowledge, maxReadTs }: RegionSteps, view: Region
 /** The refusal of a step that has got no timestamps. */
 export const noTimestamps: errorpb.Error = errorpb.Error.create({
   message: 'the leader gets no timestamp from the scheduler',
-  serverIsBusy: { reason: 'no timestamp' },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'no timestamp' }),
 });
 
 /** Fresh timestamps for the commits of a step whose keys are latched. */

@@ -22,7 +22,7 @@ export function followRow(
   key: Uint8Array,
   row: kvrpcpb.GetResponse,
   read: ReadAtOnce,
-): kvrpcpb.WholeFollowedRows | undefined {
+): kvrpcpb.FollowedRows | undefined {
   return readTargets(store, targetsOfRows({ start: key, end: successorOf(key) }, [row], row.notFound), read);
 }
 
@@ -32,7 +32,7 @@ export function followRows(
   { endKey: end = noKey, startKey: start, withCatalog = false, withEntries = false }: kvrpcpb.ScanRequest,
   { pairs }: kvrpcpb.ScanResponse,
   read: ReadAtOnce,
-): kvrpcpb.WholeFollowedRows | undefined {
+): kvrpcpb.FollowedRows | undefined {
   const rows = withEntries ? pairs.slice(0, store.limits.followedRows) : [];
   return readTargets(store, targetsOfRows({ start, end }, rows, withCatalog), read);
 }
@@ -60,8 +60,8 @@ function readTargets(
   { hits, limits }: Store,
   keys: readonly Uint8Array[],
   read: ReadAtOnce,
-): kvrpcpb.WholeFollowedRows | undefined {
-  const pairs: kvrpcpb.WholeKvPair[] = [];
+): kvrpcpb.FollowedRows | undefined {
+  const pairs: kvrpcpb.KvPair[] = [];
   let bytes = 0;
   for (const key of keys.slice(0, limits.followedRows)) {
     const found = read(key);

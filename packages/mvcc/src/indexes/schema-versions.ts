@@ -63,7 +63,7 @@ const jobsText = keyText(indexJobsPrefix);
 
 const schemaUnknown = errorpb.Error.create({
   message: 'the leader has not learned yet whether the collection has indexes',
-  serverIsBusy: { reason: "the region of the collection's first key does not answer" },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: "the region of the collection's first key does not answer" }),
 });
 
 /** Knows, for the regions that a store leads, which schema version the writers of each collection have to keep. */

@@ -25,7 +25,8 @@ export interface WatermarkSource {
 type Response = kvrpcpb.NearbyReadResponse;
 
 const { create } = kvrpcpb.NearbyReadResponse;
-const busy = (reason: string) => errorpb.Error.create({ message: reason, serverIsBusy: { reason } });
+const busy = (reason: string) =>
+  errorpb.Error.create({ message: reason, serverIsBusy: errorpb.ServerIsBusy.create({ reason }) });
 const notRecentEnough = busy('the replica cannot promise a snapshot that is recent enough');
 const damaged = busy('the replica is damaged');
 const noKey = new Uint8Array(0);

@@ -35,9 +35,9 @@ export class ReplicaRecords {
     this.#reading = reading;
   }
 
-  async get({ key, passLocks = [] }: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse | undefined> {
+  async get({ key, passLocks }: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse | undefined> {
     const { safePoint, version } = this.#reading;
-    const request = { context: undefined, key, version, passLocks };
+    const request = kvrpcpb.GetRequest.create({ key, version, passLocks });
     const response =
       this.#readKey(key, passLocks) ??
       (await this.#withSnapshot((snapshot) => readFarBack(request, snapshot, safePoint)));
@@ -49,7 +49,7 @@ export class ReplicaRecords {
     return this.#unlessForLeader(key, this.#readKey(key, []));
   }
 
-  async scan(given: Partial<kvrpcpb.ScanRequest>): Promise<kvrpcpb.WholeScanResponse | undefined> {
+  async scan(given: Partial<kvrpcpb.ScanRequest>): Promise<kvrpcpb.ScanResponse | undefined> {
     const { hits, limits, runtime } = this.#store;
     const { version, view } = this.#reading;
     let hasExpired = false;

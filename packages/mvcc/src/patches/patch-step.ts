@@ -12,8 +12,8 @@ import type { KeyRecords } from '../records/key-records.ts';
 import type { RequestScope } from '../request-scope.ts';
 import { prewrite, type ReadVerdict } from '../steps/prewrite.ts';
 
-type Request = kvrpcpb.WholePrewriteRequest;
-type Response = kvrpcpb.WholePrewriteResponse;
+type Request = kvrpcpb.PrewriteRequest;
+type Response = kvrpcpb.PrewriteResponse;
 
 /** A transaction's answer; or it is left to a `later` step, or has to meet a claim `alone`, as the only writer of its step. */
 export type PatchOutcome = Response | 'later' | 'alone';
@@ -38,7 +38,7 @@ export interface PatchFacts {
 
 /** A mutation that is a put, a deletion or a lock, with the records of its key. */
 interface Write {
-  readonly mutation: kvrpcpb.WholeMutation;
+  readonly mutation: kvrpcpb.Mutation;
   readonly records: KeyRecords;
   /** Whether the leader has made it from the key's newest value, so that no earlier commit is a conflict. */
   readonly isDerived: boolean;
@@ -155,7 +155,7 @@ export class PatchStep {
   /** Adds the put that the patches of a key amount to, and its rows. Returns what keeps the transaction from going on, if anything. */
   #addPatched(
     writes: Write[],
-    mutation: kvrpcpb.WholeMutation,
+    mutation: kvrpcpb.Mutation,
     records: KeyRecords,
     fetchedTs: bigint,
   ): PatchOutcome | undefined {
@@ -189,7 +189,7 @@ export class PatchStep {
     return undefined;
   }
 
-  #withExpiry(mutation: kvrpcpb.WholeMutation): kvrpcpb.WholeMutation {
+  #withExpiry(mutation: kvrpcpb.Mutation): kvrpcpb.Mutation {
     const value = isEntryKey(mutation.key) ? withFixedExpiry(mutation.value, this.#facts.nowMs) : mutation.value;
     return value === mutation.value ? mutation : { ...mutation, value };
   }

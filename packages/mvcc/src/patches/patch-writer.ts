@@ -15,8 +15,8 @@ import type { ReadVerdict } from '../steps/prewrite.ts';
 import { findChangedKey } from '../steps/scan.ts';
 import { hasReads, isWhole, leftToLocks, type PatchOutcome, PatchStep } from './patch-step.ts';
 
-type Request = kvrpcpb.WholePrewriteRequest;
-type Response = kvrpcpb.WholePrewriteResponse;
+type Request = kvrpcpb.PrewriteRequest;
+type Response = kvrpcpb.PrewriteResponse;
 
 interface Pending {
   readonly request: Request;

@@ -11,7 +11,7 @@ const digits = 6;
 /** A user's key half-way from `passed` to the last key that a scan would reach in its region; empty if there is none. */
 export async function middleKeyOf(
   snapshot: RecordSnapshot,
-  { endKey, reverse, startKey }: kvrpcpb.WholeScanRequest,
+  { endKey, reverse, startKey }: kvrpcpb.ScanRequest,
   passed: Uint8Array,
 ): Promise<Uint8Array> {
   const range = rangeWithin(snapshot, startKey, endKey);

@@ -15,7 +15,7 @@ import { type EncodedOrder, type RowResults, scanWithPushdown } from './row-work
 /** A pushdown scan, with what the leader remembered when it gave the task. Plain data. */
 export interface PushdownTask {
   readonly region: KeyRange;
-  readonly request: kvrpcpb.WholeScanRequest;
+  readonly request: kvrpcpb.ScanRequest;
   readonly order: EncodedOrder;
   readonly limits: TransactionLimits;
   readonly mostExpired: number;

@@ -27,7 +27,7 @@ const threadLimits = { keysPerScan: 65_536, scanMs: 100 };
 /** The client asks again after this refusal, and the request is then read on the store's own thread, unless the worker is well. */
 const notReadByWorker = errorpb.Error.create({
   message: 'the worker has not read the range',
-  serverIsBusy: { reason: 'pass not read' },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'pass not read' }),
 });
 
 /** Answers the pushdown scans of a store's regions. */

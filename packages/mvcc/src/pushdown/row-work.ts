@@ -50,7 +50,7 @@ export function responseOf(
 /** As `scanRegion`, with an order for the pairs. */
 export async function scanWithPushdown(
   snapshot: RecordSnapshot,
-  request: kvrpcpb.WholeScanRequest,
+  request: kvrpcpb.ScanRequest,
   help: ScanHelp,
   order: EncodedOrder,
 ): Promise<Scanned<RowResults>> {

@@ -10,7 +10,7 @@ import { meetsPrecondition } from './precondition.ts';
 
 /** The outcome of a prewrite. */
 export interface PrewriteOutcome {
-  readonly response: kvrpcpb.WholePrewriteResponse;
+  readonly response: kvrpcpb.PrewriteResponse;
   /** The computed timestamp from which on readers have to find the keys locked or changed; 0n when none was computed. */
   readonly computed: bigint;
 }
@@ -39,7 +39,7 @@ export type ReadVerdict =
 interface Step {
   readonly type: 'step';
   readonly records: KeyRecords;
-  readonly mutation: kvrpcpb.WholeMutation;
+  readonly mutation: kvrpcpb.Mutation;
   /** The transaction's pessimistic lock, which the new one takes the place of. */
   readonly held: Lock | undefined;
 }
@@ -60,11 +60,7 @@ type Finding =
 const { Op } = kvrpcpb;
 
 /** Locks all keys of a request, with their mutations, or none. */
-export function prewrite(
-  request: kvrpcpb.WholePrewriteRequest,
-  scope: RequestScope,
-  facts: PrewriteFacts,
-): PrewriteOutcome {
+export function prewrite(request: kvrpcpb.PrewriteRequest, scope: RequestScope, facts: PrewriteFacts): PrewriteOutcome {
   const { maxReadTs } = facts;
   const errors: kvrpcpb.KeyError[] = [];
   const steps: Step[] = [];
@@ -105,7 +101,7 @@ export function prewrite(
 
 /** The lock for which a refused prewrite waits in the store, if only commits that began shortly before are in its way. */
 export function lockToAwait(
-  { startVersion, waitMs }: kvrpcpb.WholePrewriteRequest,
+  { startVersion, waitMs }: kvrpcpb.PrewriteRequest,
   { errors }: kvrpcpb.PrewriteResponse,
   scope: RequestScope,
 ): kvrpcpb.LockInfo | undefined {
@@ -120,12 +116,12 @@ export function lockToAwait(
   return mayWait ? errors[0]?.locked : undefined;
 }
 
-function ordinary(response: kvrpcpb.WholePrewriteResponse): PrewriteOutcome {
+function ordinary(response: kvrpcpb.PrewriteResponse): PrewriteOutcome {
   return { response, computed: 0n };
 }
 
 /** The earliest commit timestamp that no reader has missed or was told of; 0 when there is none, or the client does not allow one that late. */
-function commitAfter(request: kvrpcpb.WholePrewriteRequest, maxReadTs: bigint, steps: readonly Step[]): bigint {
+function commitAfter(request: kvrpcpb.PrewriteRequest, maxReadTs: bigint, steps: readonly Step[]): bigint {
   const { forUpdateTs, maxCommitTs, minCommitTs, startVersion } = request;
   const givenOut = laterOf(laterOf(startVersion, forUpdateTs), minCommitTs - 1n);
   let readUpTo = maxReadTs;
@@ -151,7 +147,7 @@ function latest({ computed, unchanged }: Found): bigint {
 }
 
 /** Commits the whole transaction with this one request. */
-function commitAtOnce(request: kvrpcpb.WholePrewriteRequest, scope: RequestScope, found: Found): PrewriteOutcome {
+function commitAtOnce(request: kvrpcpb.PrewriteRequest, scope: RequestScope, found: Found): PrewriteOutcome {
   const { computed, steps } = found;
   for (const { held, mutation, records } of steps) {
     if (held !== undefined) records.deleteLock(scope.changes);
@@ -163,7 +159,7 @@ function commitAtOnce(request: kvrpcpb.WholePrewriteRequest, scope: RequestScope
 
 /** Commits a transaction whose reads are unchanged. Where the leader cannot tell, it locks the keys, and the client checks the reads. */
 function commitIfUnchanged(
-  request: kvrpcpb.WholePrewriteRequest,
+  request: kvrpcpb.PrewriteRequest,
   scope: RequestScope,
   { steps, unchanged }: Omit<Found, 'computed'>,
   { checkReads }: PrewriteFacts,
@@ -181,8 +177,8 @@ function commitIfUnchanged(
 }
 
 function examine(
-  mutation: kvrpcpb.WholeMutation,
-  request: kvrpcpb.WholePrewriteRequest,
+  mutation: kvrpcpb.Mutation,
+  request: kvrpcpb.PrewriteRequest,
   scope: RequestScope,
   facts: PrewriteFacts,
 ): Finding {
@@ -226,7 +222,7 @@ function failure(error: kvrpcpb.KeyError): Finding {
 /** Locks one key; with `computed`, for a transaction that is committed once all its keys are locked. */
 function lockKey(
   { held, mutation, records }: Step,
-  request: kvrpcpb.WholePrewriteRequest,
+  request: kvrpcpb.PrewriteRequest,
   scope: RequestScope,
   computed: bigint | undefined,
 ): void {
@@ -245,7 +241,7 @@ function lockKey(
   });
 }
 
-function contentOf({ op, value }: kvrpcpb.WholeMutation): {
+function contentOf({ op, value }: kvrpcpb.Mutation): {
   readonly kind: LockKind;
   readonly value: Uint8Array | undefined;
 } {

@@ -51,7 +51,7 @@ export function readKey(
 
 /** Reads a key that has been written many times since the snapshot. */
 export async function readFarBack(
-  { key, version }: kvrpcpb.WholeGetRequest,
+  { key, version }: kvrpcpb.GetRequest,
   snapshot: RecordSnapshot,
   safePoint: bigint,
 ): Promise<kvrpcpb.GetResponse> {

@@ -46,16 +46,16 @@ const maxLongValues = 1_024;
 /** Reads the keys of a region in order, as each would be read alone. */
 export async function scanRegion(
   snapshot: RecordSnapshot,
-  request: kvrpcpb.WholeScanRequest,
+  request: kvrpcpb.ScanRequest,
   help: ScanHelp,
-): Promise<kvrpcpb.WholeScanResponse> {
+): Promise<kvrpcpb.ScanResponse> {
   const { keysOnly, limit, mayStop, reverse } = request;
   if (limit === 0) return kvrpcpb.ScanResponse.create();
   const { clock, isExpired, limits, selection } = help;
   const needsValues = !keysOnly || selection?.needsValues === true;
   const walk = walkOf(snapshot, request, help);
   const pairs: kvrpcpb.KvPair[] = [];
-  const end = (fields: Partial<kvrpcpb.ScanResponse>): kvrpcpb.WholeScanResponse => {
+  const end = (fields: Partial<kvrpcpb.ScanResponse>): kvrpcpb.ScanResponse => {
     walk.end();
     return kvrpcpb.ScanResponse.create(fields);
   };
@@ -77,7 +77,7 @@ export async function scanRegion(
     return undefined;
   };
   /** Returns the response if the key is its last. */
-  const add = (found: WalkedKey, reading: Reading): kvrpcpb.WholeScanResponse | undefined => {
+  const add = (found: WalkedKey, reading: Reading): kvrpcpb.ScanResponse | undefined => {
     const pair = pairOfReading(found, reading);
     if (pair !== undefined) {
       pairs.push(pair);
@@ -136,7 +136,7 @@ function takeUpTo(walk: LiveWalk, count: number): WalkedKey[] {
 
 function walkOf(
   snapshot: RecordSnapshot,
-  { endKey, limit, reverse, startKey, version }: kvrpcpb.WholeScanRequest,
+  { endKey, limit, reverse, startKey, version }: kvrpcpb.ScanRequest,
   { hasHistoryFamily, limits, mayBeLocked, recorder, tombstones }: ScanHelp,
 ): LiveWalk {
   return new LiveWalk(snapshot, {
@@ -160,7 +160,7 @@ const noBytes = new Uint8Array(0);
 export const countedPerRequest = 4_096;
 
 /** The last key that a scan with this limit has passed; empty if the scan has reached the end of its range or region. */
-export function resumeKeyOf({ isCut, pairs, resumeKey }: kvrpcpb.WholeScanResponse, limit: number): Uint8Array {
+export function resumeKeyOf({ isCut, pairs, resumeKey }: kvrpcpb.ScanResponse, limit: number): Uint8Array {
   return isCut || pairs.length === limit ? (pairs.at(-1) as kvrpcpb.KvPair).key : resumeKey;
 }
 

@@ -16,7 +16,7 @@ const { Action } = kvrpcpb;
  * to the question names a false primary key and can never be committed, so clients rightly take the refusal for a rollback.
  */
 export function checkTxnStatus(
-  request: kvrpcpb.WholeCheckTxnStatusRequest,
+  request: kvrpcpb.CheckTxnStatusRequest,
   scope: RequestScope,
 ): kvrpcpb.CheckTxnStatusResponse {
   const { failIfNotExist, lockTs, primaryKey } = request;
@@ -41,7 +41,7 @@ function isExpired({ start, ttl }: Lock, currentTs: bigint): boolean {
 }
 
 function checkLock(
-  request: kvrpcpb.WholeCheckTxnStatusRequest,
+  request: kvrpcpb.CheckTxnStatusRequest,
   records: KeyRecords,
   lock: Lock,
   scope: RequestScope,

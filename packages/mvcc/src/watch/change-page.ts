@@ -14,7 +14,15 @@ export function changeOf(
   if (write === undefined || !isData(write.kind)) return undefined;
   const kind = write.kind === 'put' ? Kind.PUT : write.isExpiry === true ? Kind.EXPIRE : Kind.DELETE;
   const value = write.kind === 'put' ? records.valueOf(write) : noBytes;
-  const change = { kind, key: records.key, value, commitTs, startTs: write.start };
+  const change = {
+    kind,
+    key: records.key,
+    value,
+    commitTs,
+    startTs: write.start,
+    previous: undefined,
+    wasAbsent: undefined,
+  };
   if (!withPrevious) return change;
   const replaced = records.dataBefore(write);
   return replaced?.kind === 'put' ? { ...change, previous: records.valueOf(replaced) } : { ...change, wasAbsent: true };

@@ -58,7 +58,8 @@ const idleGapMs = 120_000;
 /** More commits than these gather only while a round hangs. */
 const maxCommits = 262_144;
 
-const busy = (reason: string) => errorpb.Error.create({ message: reason, serverIsBusy: { reason } });
+const busy = (reason: string) =>
+  errorpb.Error.create({ message: reason, serverIsBusy: errorpb.ServerIsBusy.create({ reason }) });
 const leaderChanged = busy('the leader has begun anew');
 
 /** The subscriptions of a region, for one term and one version. */

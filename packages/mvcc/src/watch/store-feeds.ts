@@ -16,7 +16,7 @@ const subscriptionBytes = 512;
 const { create } = kvrpcpb.AwaitChangeResponse;
 const subscriptionEnded = errorpb.Error.create({
   message: 'the subscription has ended before it began',
-  serverIsBusy: { reason: 'subscription ended' },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'subscription ended' }),
 });
 
 /** Connects the feeds of a store's clients with those of the regions that it leads. */

@@ -8,7 +8,7 @@ import type { RegionOutcome, RegionView } from '../region-storage.ts';
 
 const notReady = errorpb.Error.create({
   message: 'the leader has not read its open locks yet',
-  serverIsBusy: { reason: 'locks unknown' },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'locks unknown' }),
 });
 
 /** Has the leader follow the region's locks, beginning with those that are there or being written. */

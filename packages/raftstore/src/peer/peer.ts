@@ -1,4 +1,4 @@
-import { metapb, type raft_serverpb } from '@flotilla/protocol';
+import { metapb, raft_serverpb } from '@flotilla/protocol';
 import {
   appendThread,
   applyThread,
@@ -362,24 +362,21 @@ export class Peer implements AppliedReplica {
     if (toPeer === undefined || wire === undefined) return;
     // The range tells a store without this peer whether the peer it is asked to create would overlap another.
     const introduces = message.type === 'MsgVote' || message.type === 'MsgPreVote' || message.type === 'MsgHeartbeat';
-    const raftMessage: raft_serverpb.RaftMessage = {
+    const raftMessage = raft_serverpb.RaftMessage.create({
       regionId: this.regionId,
       fromPeer: this.meta,
       toPeer,
       message: wire,
       regionEpoch: this.region.regionEpoch,
-      isTombstone: false,
-      wantedSnapshotIndex: 0,
       startKey: introduces ? this.region.startKey : noKey,
       endKey: introduces ? this.region.endKey : noKey,
-      extra: undefined,
       joinsCalls: true,
       isDamaged: this.isDamaged,
       diskFull: tellsOfFullDisk(this),
       deletesFollow: tellsOfDeletes(this, message),
       isUnanswered: this.leaderContact.tellsOfSilence(message) || undefined,
       isBehind: isBehind(this) || undefined,
-    };
+    });
     if (message.type === 'MsgSnap') this.context.snapshots.send(raftMessage);
     else this.context.send(raftMessage);
   }

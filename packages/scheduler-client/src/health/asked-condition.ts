@@ -38,7 +38,7 @@ export function conditionOf(facts: ToleranceFacts, { nowMs, regions, tolerance }
 }
 
 /** The condition of a store by its own answer, and by the scheduler's `info`. */
-export function storeConditionOf({ status, store }: AskedStore, info?: flotillapb.WholeStoreInfo): StoreCondition {
+export function storeConditionOf({ status, store }: AskedStore, info?: flotillapb.StoreInfo): StoreCondition {
   const inconsistencies = status?.metrics?.counters.find(({ name }) => name === 'inconsistencies')?.value ?? 0;
   return { store, info, answer: status && { ...status, inconsistencies } };
 }

@@ -15,7 +15,7 @@ import type { RegionTally } from './region-tally.ts';
 export interface StoreCondition {
   readonly store: metapb.Store;
   /** What the scheduler knows of the store. */
-  readonly info?: flotillapb.WholeStoreInfo | undefined;
+  readonly info?: flotillapb.StoreInfo | undefined;
   /** What the store says of itself; `undefined` if it does not answer. */
   readonly answer:
     | Pick<

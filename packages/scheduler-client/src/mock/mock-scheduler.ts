@@ -1,4 +1,4 @@
-import { complete, eraftpb, type metapb, schedulerpb } from '@flotilla/protocol';
+import { eraftpb, type metapb, schedulerpb } from '@flotilla/protocol';
 import { epochOf, isEpochStale, isStrictlyWithin } from '@flotilla/region';
 import { assert, type Runtime } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
@@ -41,12 +41,12 @@ export class MockScheduler {
   readonly #regions = new MockRegionTable();
   readonly #stores = new Map<number, metapb.Store>();
   readonly #lineages = new Map<number, number>();
-  readonly #stats = new Map<number, schedulerpb.WholeStoreStats>();
+  readonly #stats = new Map<number, schedulerpb.StoreStats>();
   readonly #operators: OperatorQueue;
   readonly #orders = new Subject<schedulerpb.RegionHeartbeatResponse>();
   #isBootstrapped = false;
   #lastId = 0;
-  #lastTimestamp: schedulerpb.Timestamp = { physical: 0, logical: 0 };
+  #lastTimestamp: schedulerpb.Timestamp = { physical: 0, logical: 0, leadMs: undefined };
   #lastOperatorId = 0;
 
   constructor(runtime: Runtime, options: { readonly clusterId?: number } = {}) {
@@ -86,9 +86,9 @@ export class MockScheduler {
     checkTimestampCount(count);
     const { physical, logical } = this.#lastTimestamp;
     const nowMs = Math.floor(this.#runtime.clock.wallMs());
-    if (nowMs > physical) this.#lastTimestamp = { physical: nowMs, logical: count - 1 };
-    else if (logical + count < 2 ** 18) this.#lastTimestamp = { physical, logical: logical + count };
-    else this.#lastTimestamp = { physical: physical + 1, logical: count - 1 };
+    if (nowMs > physical) this.#lastTimestamp = { physical: nowMs, logical: count - 1, leadMs: undefined };
+    else if (logical + count < 2 ** 18) this.#lastTimestamp = { physical, logical: logical + count, leadMs: undefined };
+    else this.#lastTimestamp = { physical: physical + 1, logical: count - 1, leadMs: undefined };
     return this.#lastTimestamp;
   }
 
@@ -168,7 +168,7 @@ export class MockScheduler {
     const known = this.#lineages.get(store.id) ?? 0;
     this.#lineages.set(store.id, followLineage(known, store.id, stats.lineage));
     this.#stores.set(store.id, withLaterVersions(store, stats) ?? store);
-    this.#stats.set(stats.storeId, complete(schedulerpb.StoreStats, stats));
+    this.#stats.set(stats.storeId, stats);
   }
 
   /**
@@ -350,7 +350,7 @@ export class MockScheduler {
   }
 
   /** The statistics from the store's last heartbeat. */
-  storeStats(storeId: number): schedulerpb.WholeStoreStats | undefined {
+  storeStats(storeId: number): schedulerpb.StoreStats | undefined {
     return this.#stats.get(storeId);
   }
 

@@ -118,7 +118,7 @@ export class OperatorClient implements AsyncDisposable {
   }
 
   /** Every store by rising id. */
-  async listStores(signal?: AbortSignal): Promise<readonly flotillapb.WholeStoreInfo[]> {
+  async listStores(signal?: AbortSignal): Promise<readonly flotillapb.StoreInfo[]> {
     return (await this.#ask(flotillapb.Operators.listStores, {}, signal)).stores;
   }
 

@@ -26,7 +26,7 @@ export interface ToleranceFacts {
   /** The labels that an administrator has set, by store id. */
   readonly setLabels?: ReadonlyMap<number, readonly StoreLabel[]> | undefined;
   /** The scheduler's own list of the stores, which the findings on health need. */
-  readonly listed?: readonly flotillapb.WholeStoreInfo[] | undefined;
+  readonly listed?: readonly flotillapb.StoreInfo[] | undefined;
 }
 
 /** A process that can be lost: a storage node, or a scheduler that runs on its own and so has no store. */

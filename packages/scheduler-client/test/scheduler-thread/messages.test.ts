@@ -61,7 +61,7 @@ const answers: { readonly [Type in SchedulerCall['type']]: SchedulerAnswers[Type
   bootstrap: 'alreadyBootstrapped',
   isBootstrapped: true,
   allocId: 2 ** 50,
-  allocateTimestamps: { physical: 2 ** 41, logical: 2 },
+  allocateTimestamps: schedulerpb.Timestamp.create({ physical: 2 ** 41, logical: 2 }),
   getGcSafePoint: 2 ** 41,
   getLeadHistory: [{ timeMs: 5, tick: 9, previousTick: 4, standsStill: true, setBackMs: 0, unknownFromMs: 0 }],
   getVersionLifetime: 60_000,

@@ -159,5 +159,8 @@ export function patienceOf({ context }: Placed): number {
 /** A refusal as regions tell it. Clients of every release take it for one that had no effect. */
 export function regionErrorOf({ retryAfterMs }: Refusal): errorpb.Error {
   const reason = busyReason.overloaded;
-  return errorpb.Error.create({ message: `the store is busy: ${reason}`, serverIsBusy: { reason, retryAfterMs } });
+  return errorpb.Error.create({
+    message: `the store is busy: ${reason}`,
+    serverIsBusy: errorpb.ServerIsBusy.create({ reason, retryAfterMs }),
+  });
 }

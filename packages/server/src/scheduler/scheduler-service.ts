@@ -36,13 +36,12 @@ export function createSchedulerService(options: SchedulerServiceOptions): GrpcSe
         const { name, clientUrls } = options.member;
         const member = schedulerpb.Member.create({ name, memberId: 1, clientUrls });
         const header = { clusterId: core.clusterId, error: undefined };
-        return {
+        return schedulerpb.GetMembersResponse.create({
           header,
           members: [member],
           leader: member,
-          etcdLeader: undefined,
           formerClusterIds: core.ancestry.formerClusterIds,
-        };
+        });
       }),
       ...identityCalls(core, unary),
       ...regionCalls(core, unary),

@@ -38,7 +38,7 @@ export interface AdminServiceOptions {
 export function createAdminService(options: AdminServiceOptions): GrpcService {
   const { runtime, config, observe } = options;
   const { storeStatus: status, regionHash: hash, storeHistory } = flotillapb.Admin;
-  const history = options.history ?? (() => flotillapb.StoreHistoryResponse.create({}));
+  const history = options.history ?? (() => flotillapb.StoreHistoryResponse.create());
   const context = {
     clusterId: options.store.clusterId,
     logger: runtime.logger,
@@ -124,7 +124,7 @@ export function storeStatus(
   const regions = [...store.status()];
   const diskTrouble = store.diskTrouble?.();
   const overload = doorOf(store)?.spell.report;
-  return {
+  return flotillapb.StoreStatusResponse.create({
     clusterId,
     store: describe(),
     regions,
@@ -135,5 +135,5 @@ export function storeStatus(
     diskTrouble,
     overload,
     cpuShortage: store.cpuShortage?.(),
-  };
+  });
 }

@@ -21,7 +21,9 @@ export function createMachineCalls(store: RaftStoreHandle, config: ServerConfig)
       const { key, payload, isRead } = request;
       const call = { key, payload, isRead };
       const requests = [raft_cmdpb.Request.create({ cmdType: raft_cmdpb.CmdType.Call, call })];
-      const { response } = await store.execute(raft_cmdpb.RaftCmdRequest.create({ header, requests }));
+      const { response } = await store.execute(
+        raft_cmdpb.RaftCmdRequest.create({ header: raft_cmdpb.RaftRequestHeader.create(header), requests }),
+      );
       const regionError = response.header?.error;
       if (regionError !== undefined) return flotillapb.MachineCallResponse.create({ regionError });
       return flotillapb.MachineCallResponse.create({ payload: response.responses[0]?.call?.payload ?? noBytes });
@@ -74,4 +76,7 @@ function refusal(regionError: errorpb.Error): LocalStream<flotillapb.MachinePiec
 
 const noBytes = new Uint8Array(0);
 const reason = busyReason.tooManySubscriptions;
-const tooMany = errorpb.Error.create({ message: `the store is busy: ${reason}`, serverIsBusy: { reason } });
+const tooMany = errorpb.Error.create({
+  message: `the store is busy: ${reason}`,
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason }),
+});

@@ -109,7 +109,7 @@ export function createRawService(store: RaftStoreHandle, config: ServerConfig): 
 const noBytes = new Uint8Array(0);
 
 function commandOf(header: RequiredContext, request: raft_cmdpb.Request): raft_cmdpb.RaftCmdRequest {
-  return { header, requests: [request], adminRequest: undefined };
+  return { header: raft_cmdpb.RaftRequestHeader.create(header), requests: [request], adminRequest: undefined };
 }
 
 /** Reads through a linearizable snapshot of the region from a key on, which is closed whatever happens. */
@@ -119,7 +119,10 @@ async function withSnapshot<Response>(
   startKey: Uint8Array,
   outcome: { refused(error: errorpb.Error): Response; read(snapshot: RegionSnapshot): Promise<Response> },
 ): Promise<Response> {
-  const snap = raft_cmdpb.Request.create({ cmdType: raft_cmdpb.CmdType.Snap, snap: { startKey } });
+  const snap = raft_cmdpb.Request.create({
+    cmdType: raft_cmdpb.CmdType.Snap,
+    snap: raft_cmdpb.SnapRequest.create({ startKey }),
+  });
   const result = await store.execute(commandOf(context, snap));
   const { snapshot } = result;
   try {

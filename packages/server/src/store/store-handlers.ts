@@ -67,7 +67,9 @@ export async function batchWrite(
   const header = checkedHeader(rawBatchWrite, request, config);
   const cf = resolveColumnFamily(request.cf);
   const requests = request.writes.map((write) => requestOf(write, cf));
-  const { response } = await store.execute(raft_cmdpb.RaftCmdRequest.create({ header, requests }));
+  const { response } = await store.execute(
+    raft_cmdpb.RaftCmdRequest.create({ header: raft_cmdpb.RaftRequestHeader.create(header), requests }),
+  );
   return flotillapb.RawBatchWriteResponse.create({ regionError: response.header?.error });
 }
 

@@ -31,7 +31,7 @@ const ownKeysOnly = new Set([Transactions.kvWriteEntry, TinyKv.kvCommit].map(({ 
 
 const timeUnknown = errorpb.Error.create({
   message: "the scheduler does not confirm the request's timestamps",
-  serverIsBusy: { reason: 'no timestamp' },
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'no timestamp' }),
 });
 
 /** No caller keeps the store waiting longer; it asks again. */

@@ -137,7 +137,7 @@ export class TransportStream {
   async #openLink(address: string): Promise<Link | undefined> {
     const { runtime, storeId } = this.#options;
     let link: Link | undefined;
-    const events: StreamEvents<unknown> = {
+    const events: StreamEvents<raft_serverpb.Done> = {
       onDrain: () => {
         if (this.#state !== 'blocked') return;
         this.#state = 'open';

@@ -33,7 +33,7 @@ export function getCommand(header: raft_cmdpb.RaftRequestHeader, key: string): r
 
 /** A command that takes a snapshot of the region. */
 export function snapCommand(header: raft_cmdpb.RaftRequestHeader): raft_cmdpb.RaftCmdRequest {
-  return command(header, raft_cmdpb.Request.create({ cmdType: CmdType.Snap, snap: {} }));
+  return command(header, raft_cmdpb.Request.create({ cmdType: CmdType.Snap, snap: raft_cmdpb.SnapRequest.create() }));
 }
 
 /** A command that calls the machine that a key belongs to. */

@@ -15,7 +15,7 @@ type AgentOptions = Pick<ClusterReach, 'channels' | 'runtime' | 'schedulerClient
   readonly kvEngine?: Engine | undefined;
 };
 
-type LocalScan = (request: kvrpcpb.ScanRequest) => Promise<kvrpcpb.WholeScanResponse>;
+type LocalScan = (request: kvrpcpb.ScanRequest) => Promise<kvrpcpb.ScanResponse>;
 
 /** What the agent needs once it asks other regions. */
 interface Opened {

@@ -92,7 +92,7 @@ function contextOf({ context }: Scene): kvrpcpb.Context {
 
 function commandBatch(method: flotillapb.CommandMethod, request: Uint8Array, bytes: number): Uint8Array {
   const commands = new Array(Math.floor(bytes / (request.length + 8))).fill({ id: 1, method, request });
-  return Buffer.from(encodeFrame(flotillapb.CommandBatch, { commands }));
+  return Buffer.from(encodeFrame(flotillapb.CommandBatch, flotillapb.CommandBatch.create({ commands })));
 }
 
 /** Writes as fast as the server reads, until the server ends the connection. */

@@ -1,10 +1,11 @@
+import { metapb } from '@flotilla/protocol';
 import { TestCluster, type TransactionClientPlan } from '@flotilla/test-harness';
 import { expect, test } from 'vitest';
 import { intercepting } from './faulty-channels.ts';
 
 /** Leaves the deletions to transactions. */
 const addEarlierStore = (cluster: TestCluster) =>
-  cluster.scheduler.putStore({ id: 99, address: 'old:7410', state: 0, readyVersion: 7 });
+  cluster.scheduler.putStore(metapb.Store.create({ id: 99, address: 'old:7410', state: 0, readyVersion: 7 }));
 
 /** Forty entries of one tenant, and their index in another client. */
 async function filled(cluster: TestCluster, plan: TransactionClientPlan) {

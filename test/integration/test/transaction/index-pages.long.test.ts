@@ -1,6 +1,6 @@
 // The rows of an index come a page at a time, and go by their range.
 import { dataRange } from '@flotilla/engine';
-import type { kvrpcpb } from '@flotilla/protocol';
+import { type kvrpcpb, metapb } from '@flotilla/protocol';
 import { indexJobKey, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
 import { TestCluster, type TestNode } from '@flotilla/test-harness';
@@ -207,7 +207,7 @@ test('a store rests while rows wait for the garbage collection, and still finish
 
 test('beside a node of release 0.7, dropIndex deletes the rows itself', async () => {
   await using cluster = await TestCluster.start(1);
-  cluster.scheduler.putStore({ id: 99, address: 'old:7410', state: 0, readyVersion: 7 });
+  cluster.scheduler.putStore(metapb.Store.create({ id: 99, address: 'old:7410', state: 0, readyVersion: 7 }));
   const { users } = await droppable(cluster);
   await cluster.run(users.dropIndex('team'));
   await collect(cluster, 'collector', {

@@ -1,5 +1,5 @@
 // What indexes need from a cluster: stores that refuse other writers in every region, and that finish a build.
-import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { flotillapb, kvrpcpb, metapb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import { TestCluster, type TestNode } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
@@ -132,7 +132,7 @@ test('the check finds the entries and the rows that a writer has got wrong', asy
 
 test('an index is refused while the cluster has a store of an earlier version', async () => {
   await using cluster = await TestCluster.start(1);
-  cluster.scheduler.putStore({ id: 99, address: 'old:7410', state: 0, hasCollections: true });
+  cluster.scheduler.putStore(metapb.Store.create({ id: 99, address: 'old:7410', state: 0, hasCollections: true }));
   const users = cluster.createTransactionClient('client').collection('users');
   await expect(cluster.run(users.createIndex('email', { on: 'email' }))).rejects.toMatchObject({
     code: 'unsupported',
@@ -144,7 +144,7 @@ test('an index is refused while the cluster has a store of an earlier version', 
 test('only a plain index is created while the cluster has a store of release 0.4', async () => {
   await using cluster = await TestCluster.start(1);
   const ofRelease4 = { hasCollections: true, hasIndexes: true, hasHistoryFamily: true };
-  cluster.scheduler.putStore({ id: 99, address: 'old:7410', state: 0, ...ofRelease4 });
+  cluster.scheduler.putStore(metapb.Store.create({ id: 99, address: 'old:7410', state: 0, ...ofRelease4 }));
   const users = cluster.createTransactionClient('client').collection('users');
   await expect(cluster.run(users.createIndex('email', { on: 'email', where: { gone: null } }))).rejects.toMatchObject({
     code: 'unsupported',

@@ -1,6 +1,6 @@
 // `clear` by the leaders, compared with a plain map, and beside the faults that its requests can meet.
 import { dataRange } from '@flotilla/engine';
-import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
+import { flotillapb, type kvrpcpb, metapb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
 import { ProtocolClient, TestCluster, type TestNode, userOf } from '@flotilla/test-harness';
@@ -44,7 +44,7 @@ test.each(cases)(
     const transactionLimits = seed === 1 ? {} : { clearedPerRequest: 3 * seed, rowBytesPerStep: 4_000 * seed };
     await using cluster = await TestCluster.start(1, { seed, transactionLimits });
     if (layout === 'release 0.7')
-      cluster.scheduler.putStore({ id: 99, address: 'old:7410', state: 0, readyVersion: 7 });
+      cluster.scheduler.putStore(metapb.Store.create({ id: 99, address: 'old:7410', state: 0, readyVersion: 7 }));
     const random = createSeededRandom(seed);
     const db = cluster.createTransactionClient('client');
     const notes = db.collection<Note>('notes');

@@ -5,7 +5,9 @@ import { clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { intercepting, lostAnswer } from './faulty-channels.ts';
 
-const regionError = errorpb.Error.create({ serverIsBusy: { reason: busyReason.overloaded, retryAfterMs: 50 } });
+const regionError = errorpb.Error.create({
+  serverIsBusy: errorpb.ServerIsBusy.create({ reason: busyReason.overloaded, retryAfterMs: 50 }),
+});
 const refusal = { type: 'answered', response: kvrpcpb.PrewriteResponse.create({ regionError }) } as const;
 
 test.each([

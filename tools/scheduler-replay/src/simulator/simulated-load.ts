@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import type { schedulerpb } from '@flotilla/protocol';
+import { schedulerpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import type { SimulatedRegion } from './simulated-region.ts';
@@ -65,13 +65,15 @@ export class SimulatedLoad {
         sum.cores += cores === 0 ? 0 : cores * this.#coldness(`${storeId} ${isLeader}`, tick);
         sum.cost += cost;
         if (!isSteady || cost === 0) continue;
-        sum.replicas.push({
-          regionId: region.id,
-          version,
-          isLeader,
-          cost,
-          samples: isLeader ? this.#some(samples) : [],
-        });
+        sum.replicas.push(
+          schedulerpb.ReplicaLoad.create({
+            regionId: region.id,
+            version,
+            isLeader,
+            cost,
+            samples: isLeader ? this.#some(samples) : [],
+          }),
+        );
       }
     }
     this.#stamps = stamps;
