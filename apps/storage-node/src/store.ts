@@ -34,7 +34,7 @@ import {
   formatListenAddress,
   type GrpcServer,
   GrpcTransport,
-  openDoor,
+  openAdmissionController,
   type PortNeighbour,
   registerStoreMetrics,
   registerTransactionMetrics,
@@ -164,7 +164,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   suspect = (storeId) => store.suspect(storeId);
   void addresses.follow(config.storeHeartbeatIntervalMs);
   const describe = () => metapb.Store.create({ id: store.storeId, address, labels, ...versionFieldsOf(format) });
-  openDoor(store, runtime);
+  openAdmissionController(store, runtime);
   registerStoreMetrics(parts.registry, store);
   const localStore = () => createLocalStore(store, defaultServerConfig, transactions);
   const transactions: TransactionStore = openTransactionStore({

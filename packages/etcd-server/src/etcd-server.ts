@@ -5,11 +5,11 @@ import type { ServedMethod } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { AccessList, Audit, type TrustedSites } from '@flotilla/security';
-import { type MeasuredStore, openDoor, type PortNeighbour, sharingConnections } from '@flotilla/server';
+import { type MeasuredStore, openAdmissionController, type PortNeighbour, sharingConnections } from '@flotilla/server';
 import { measureSpace } from './database-space.ts';
 import { renderMetrics } from './etcd-metrics.ts';
 import { clusterVersionOf, defaultEtcdVersion } from './etcd-version.ts';
-import { behindDoor } from './front/admitted-method.ts';
+import { withAdmission } from './front/admitted-method.ts';
 import { CallMeter } from './front/call-meter.ts';
 import { GrpcFront } from './front/grpc-front.ts';
 import { guardMethods } from './front/guarded-method.ts';
@@ -43,7 +43,7 @@ import { createWatchService } from './service/watch-service.ts';
 export interface EtcdServerOptions extends SpaceLimits {
   /** A store of a cluster with a coordination machine. */
   readonly store: RaftStoreHandle & MeasuredStore & Pick<RaftStore, 'diskTrouble'>;
-  /** The same store as a client of this process reaches it. The server lets its calls through the store's door by itself. */
+  /** The same store as a client of this process reaches it. The server lets its calls through the store's admission controller by itself. */
   readonly localStore: LocalStore;
   readonly schedulerClient: SchedulerClient;
   /** Carries out `etcdctl member remove` where the scheduler, or its client, is of a version that has no roster. */
@@ -147,14 +147,14 @@ function createServices(
   space: SpaceGuard,
 ): ServedMethod[] {
   const { runtime, schedulerClient, standing, store } = options;
-  const door = openDoor(store, runtime);
+  const admission = openAdmissionController(store, runtime);
   const checkCapability: CapabilityCheck = (signal, wanted) => {
     return checkCapabilities(schedulerClient, store.storeId, runtime, signal, wanted);
   };
   return [
-    ...standing.holdBack(behindDoor(createKvService(context, space), door)),
+    ...standing.holdBack(withAdmission(createKvService(context, space), admission)),
     ...createWatchService(context, runtime, options.progressIntervalMs),
-    ...behindDoor(createLeaseService(context, runtime.timers), door),
+    ...withAdmission(createLeaseService(context, runtime.timers), admission),
     ...createClusterService(context, options),
     ...createMaintenanceService(context, {
       ...options,

@@ -35,7 +35,7 @@ test.each(Object.keys(kinds))('with maxWaitMs, each %s of a burst is done or ref
   expect(await figureOf(database, 'client_waiting_calls')).toBe(0);
 });
 
-test('the processes of a shared directory pass its door', async () => {
+test('the processes of a shared directory pass its admission', async () => {
   const directory = await temporaryDirectory();
   const holder = await opened({ shared: true }, directory);
   const others = await Promise.all([1, 2, 3, 4].map(() => opened({ shared: true, timeoutMs: 120_000 }, directory)));

@@ -4,7 +4,7 @@ import type { Timers } from '@flotilla/runtime';
 import { holdsKey } from '@flotilla/txn-format';
 import type { ClaimPart, RegionClaim } from './claims/region-claim.ts';
 import { lockedError, maxKeyErrors } from './key-error.ts';
-import { enterRegion } from './region-door.ts';
+import { checkRegion } from './region-check.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { RequestScope } from './request-scope.ts';
 
@@ -24,7 +24,7 @@ export async function answerClaim(request: Request, steps: RegionSteps): Promise
   const { busyMs = 0, overrulesAfterMs, ranges, readKeys, releases, renews, writtenKeys } = request;
   const { claims, runtime } = steps;
   const context = contextOf(request);
-  const entered = enterRegion(steps.storage, context, { keys: [...writtenKeys, ...readKeys], ranges });
+  const entered = checkRegion(steps.storage, context, { keys: [...writtenKeys, ...readKeys], ranges });
   if (entered.type === 'refused') return create({ regionError: entered.error });
   const known = claims.of(request) ?? (releases || renews ? claims.withPart(request) : undefined);
   const isNew = known?.state !== 'overruled' && known?.parts.has(request.part) !== true;

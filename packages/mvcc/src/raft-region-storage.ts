@@ -73,7 +73,7 @@ export function createRaftRegionStorage(
       return outcome.type === 'refused' ? outcome.error : dataDamaged(error, outcome.view.region);
     },
     async snapshot(context, range) {
-      // A step of a transaction has counted for the region's load at the door.
+      // A step of a transaction has counted for the region's load in the region check.
       const { error, snapshot } = await execute(context, 0, [snapRequest(range)], true);
       if (error !== undefined) return { type: 'refused', error };
       return { type: 'done', value: toRecordSnapshot(snapshot as Required<RegionSnapshot>) };

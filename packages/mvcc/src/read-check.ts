@@ -14,7 +14,7 @@ import { IntervalTree } from './commits/interval-tree.ts';
 import { fetchTimestamps } from './entries/step-timestamps.ts';
 import type { HeldKeys } from './latches.ts';
 import type { LeaderMemory } from './memory/region-knowledge.ts';
-import { enterRegion } from './region-door.ts';
+import { checkRegion } from './region-check.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { RegionView } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
@@ -102,11 +102,11 @@ export class ReadCheck {
     return isKnown ? { type: 'unchanged', commit } : undecided;
   }
 
-  /** Takes the reads through the region's door, and passes the ranges. No latch is held meanwhile, since a pass may be long. */
+  /** Takes the reads through the region check, and passes the ranges. No latch is held meanwhile, since a pass may be long. */
   async #begin(): Promise<errorpb.Error | undefined> {
     const { knowledge, storage } = this.#steps;
     const { ranges } = this.#reads;
-    const entered = enterRegion(storage, contextOf(this.#request), this.#reads);
+    const entered = checkRegion(storage, contextOf(this.#request), this.#reads);
     if (entered.type === 'refused') return entered.error;
     if (!ranges.every((range) => holdsRange(entered.value, range))) return undefined;
     const memory = knowledge.memory(entered.value);

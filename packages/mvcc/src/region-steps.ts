@@ -14,7 +14,7 @@ import { LeaderCaches } from './memory/leader-caches.ts';
 import { MaxReadTimestamp } from './memory/max-read-timestamp.ts';
 import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './memory/region-knowledge.ts';
 import type { EntryEvent, RecordChanges } from './records/record-changes.ts';
-import { enterRegion, type NamedKeys } from './region-door.ts';
+import { checkRegion, type NamedKeys } from './region-check.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
 import { RequestScope, type SharedState } from './request-scope.ts';
 import { spanOfRequest, spanOfScan } from './request-span.ts';
@@ -148,13 +148,13 @@ export class RegionSteps {
     return this.schedulerTime?.next() ?? Promise.resolve(undefined);
   }
 
-  /** The first thing that each call does: see `region-door.ts`. `change` does it by itself. The call counts for the region's load. */
+  /** The first thing that each call does: see `region-check.ts`. `change` does it by itself. The call counts for the region's load. */
   enter(
     request: { readonly context: kvrpcpb.Context | undefined },
     named: NamedKeys,
     kind: RequestKind = 'read',
   ): RegionOutcome<RegionView> {
-    const entered = enterRegion(this.storage, contextOf(request), named);
+    const entered = checkRegion(this.storage, contextOf(request), named);
     const meter = entered.type === 'done' ? entered.value.meter : undefined;
     const { keys, ranges } = named;
     if (keys?.length) meter?.noteRequest(kind, keys, spanOfRequest);
@@ -192,7 +192,7 @@ export class RegionSteps {
     const { computed, decide, isFinal, keys, needsSafePoint = false, recordLatch } = change;
     const context = contextOf(request);
     const refuse = (regionError: errorpb.Error) => create({ regionError } as Partial<Response>);
-    const entered = change.isGroup ? enterRegion(this.storage, context, change) : this.enter(request, change, 'write');
+    const entered = change.isGroup ? checkRegion(this.storage, context, change) : this.enter(request, change, 'write');
     if (entered.type === 'refused') return refuse(entered.error);
     change.whenEntered?.();
     const preparing = this.prepared(context, entered);

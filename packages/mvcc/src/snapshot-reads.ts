@@ -9,7 +9,7 @@ import { ConfirmedSnapshots } from './confirmed-snapshots.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
 import { followRow, followRows, readAsLeader } from './indexes/followed-rows.ts';
 import type { TransactionLimits } from './limits.ts';
-import { enterRegion } from './region-door.ts';
+import { checkRegion } from './region-check.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { RegionOutcome, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
@@ -43,7 +43,7 @@ const none: readonly never[] = [];
 const noAnswers: Answers = { gets: none, scans: none };
 
 /**
- * Answers gets and scans. The reads of one request share their region's door, confirmation and view; a single read is a request with one.
+ * Answers gets and scans. The reads of one request share their region check, confirmation and view; a single read is a request with one.
  *
  * An entry of a collection that has expired is left out. Its expiry is committed before the answer leaves, so that a later leader whose
  * clock is behind does not bring the entry back. Only a lock or a claim on the entry puts that commit off.
@@ -109,11 +109,11 @@ export class SnapshotReads {
     return create({ regions: answers.map(({ gets, scans }) => ({ gets, scans })) });
   }
 
-  /** Takes the reads through the door, and waits until the region's data have all that their snapshots show. */
+  /** Takes the reads through the region check, and waits until the region's data have all that their snapshots show. */
   async #read(reads: Reads): Promise<Answers> {
     const steps = this.#steps;
     const { context, gets, scans } = reads;
-    let seen = enterRegion(steps.storage, context, { keys: gets.map(({ key }) => key), ranges: scans });
+    let seen = checkRegion(steps.storage, context, { keys: gets.map(({ key }) => key), ranges: scans });
     if (seen.type === 'refused') return refusal(seen.error);
     if (gets.length > 0) seen.value.meter?.noteRequest('read', gets, spanOfGet);
     if (scans.length > 0) seen.value.meter?.noteRequest('scan', scans, spanOfScan);
@@ -276,7 +276,7 @@ export class SnapshotReads {
     if (version === undefined) return create();
     if (request.limit > 0) return { ...(await this.scan({ ...request, version })), version };
     // A client of 0.5.0 asks for no pairs in order to get a transaction's start timestamp.
-    const entered = enterRegion(this.#steps.storage, context, { ranges: [request] });
+    const entered = checkRegion(this.#steps.storage, context, { ranges: [request] });
     if (entered.type === 'refused') return create({ regionError: entered.error });
     return create({ version });
   }

@@ -15,7 +15,7 @@ import {
 } from '@flotilla/region';
 import { assert, type Clock } from '@flotilla/runtime';
 import { clusterKeyOf, keyAfterVersions, rowsPrefixOf, userKeyOf } from '@flotilla/txn-format';
-import { enterRegion } from './region-door.ts';
+import { checkRegion } from './region-check.ts';
 import type { RegionStorage } from './region-storage.ts';
 import type { KeyRights } from './verified-resolution.ts';
 
@@ -60,7 +60,7 @@ export class StoredSizes {
     sender?: KeyRights,
   ): Promise<kvrpcpb.EstimateSizesResponse> {
     const { create } = kvrpcpb.EstimateSizesResponse;
-    const region = enterRegion(this.#storage, context, {});
+    const region = checkRegion(this.#storage, context, {});
     if (region.type === 'refused') return create({ regionError: region.error });
     const { endKey, startKey } = region.value;
     const range = {

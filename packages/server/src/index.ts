@@ -26,6 +26,16 @@ export {
 } from '@flotilla/rpc/server';
 export { connectedClient } from './access/connected-client.ts';
 export {
+  AdmissionController,
+  type AdmissionControllerStats,
+  type AdmissionRules,
+  admissionControllerOf,
+  defaultAdmissionRules,
+  openAdmissionController,
+} from './admission/admission-controller.ts';
+export { demandFor, demandOf } from './admission/demands.ts';
+export type { Rank } from './admission/ticket.ts';
+export {
   defaultServerConfig,
   defaultTransportConfig,
   resolveServerConfig,
@@ -36,9 +46,6 @@ export {
   testServerConfig,
   testTransportConfig,
 } from './config.ts';
-export { demandFor, demandOf } from './door/demands.ts';
-export { Door, type DoorFigures, type DoorRules, defaultDoorRules, doorOf, openDoor } from './door/door.ts';
-export type { Rank } from './door/ticket.ts';
 export { type GrpcServer, type GrpcServerOptions, type ServedOnPort, startGrpcServer } from './grpc-server.ts';
 export { handOver, type NodeDuties } from './hand-over.ts';
 export {

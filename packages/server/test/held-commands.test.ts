@@ -1,13 +1,13 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { SimulatedWorld, silentLogger } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
+import { AdmissionController, defaultAdmissionRules } from '../src/admission/admission-controller.ts';
 import { defaultServerConfig } from '../src/config.ts';
-import { Door, defaultDoorRules } from '../src/door/door.ts';
 import { ServedCommands, type ServedCommandsParts } from '../src/store/served-commands.ts';
 
 const { CommandBatch, CommandMethod } = flotillapb;
 
-const wide = { ...defaultDoorRules.writes, least: 1e6, first: 1e6, most: 1e6 };
+const wide = { ...defaultAdmissionRules.writes, least: 1e6, first: 1e6, most: 1e6 };
 const wideOpen = { writes: wide, reads: wide, passes: wide };
 
 /** A stream whose store answers only when `answerAll` is called. */
@@ -15,14 +15,14 @@ function served(method: flotillapb.CommandMethod, count: number, answer: object,
   const world = new SimulatedWorld(1);
   const runtime = world.createRuntime('store');
   const { timers } = runtime;
-  const door = new Door(runtime, rules);
+  const admission = new AdmissionController(runtime, rules);
   const answers: flotillapb.CommandAnswer[] = [];
   const waiting: ((answer: object) => void)[] = [];
   const answered: number[] = [];
   const flow = { isPaused: false, isReading: true };
   const calls = { call: () => new Promise((resolve) => waiting.push(resolve)) };
   const parts = {
-    door,
+    admission,
     calls,
     singleKeyCalls: new Map(),
     config: defaultServerConfig,
@@ -65,7 +65,7 @@ function served(method: flotillapb.CommandMethod, count: number, answer: object,
     await world.advance(1);
     expect(answered).toHaveLength(count);
   };
-  return { answerAll, answered, answers, door, flow, stream, timers, waiting, world };
+  return { answerAll, answered, answers, admission, flow, stream, timers, waiting, world };
 }
 
 test('one message of 10,000 commands begins 4,096 at a time, and all in their order', async () => {
@@ -118,7 +118,7 @@ test('nothing is set aside while the store answers', async () => {
 
 const narrow = { ...wideOpen, writes: { ...wide, least: 2, first: 2, most: 2 } };
 
-test('an answer tells how long its command has waited at the door', async () => {
+test('an answer tells how long its command has waited for admission', async () => {
   const { answerAll, answers, world } = served(CommandMethod.RawPut, 3, { error: '' }, narrow);
   await world.advance(40);
   await answerAll();
@@ -126,8 +126,8 @@ test('an answer tells how long its command has waited at the door', async () => 
   expect(answers.map(({ waitedMs }) => waitedMs)).toEqual([undefined, undefined, 40]);
 });
 
-test('a command that waits at the door never begins once its caller has given up, or its stream has ended', async () => {
-  const { answers, door, stream, waiting, world } = served(CommandMethod.RawPut, 6, { error: '' }, narrow);
+test('a command that waits for admission never begins once its caller has given up, or its stream has ended', async () => {
+  const { answers, admission, stream, waiting, world } = served(CommandMethod.RawPut, 6, { error: '' }, narrow);
   stream.take(
     Buffer.from(
       CommandBatch.encode(
@@ -142,8 +142,8 @@ test('a command that waits at the door never begins once its caller has given up
   waiting.shift()?.({ error: '' });
   await world.advance(1);
   expect(waiting).toHaveLength(1);
-  expect(door.figures()).toMatchObject({
+  expect(admission.figures()).toMatchObject({
     refusedByClients: 7,
-    gates: { writes: { refused: { gone: 4 }, waiting: 0 } },
+    workQueues: { writes: { refused: { gone: 4 }, waiting: 0 } },
   });
 });

@@ -6,8 +6,8 @@ import { Registry } from 'prom-client';
 import { expect, test } from 'vitest';
 import { Caller } from '../src/access/caller.ts';
 import { HoldQuota } from '../src/access/hold-quota.ts';
-import { demandFor, demandOf } from '../src/door/demands.ts';
-import { Door } from '../src/door/door.ts';
+import { AdmissionController } from '../src/admission/admission-controller.ts';
+import { demandFor, demandOf } from '../src/admission/demands.ts';
 import { type CallKind, callKinds } from '../src/load/call-kinds.ts';
 import { keyOfEtcdRequest, keyOfMachineCall } from '../src/load/etcd-keys.ts';
 import { exactGets, Ledger, refusal } from '../src/load/ledger.ts';
@@ -43,7 +43,7 @@ const readsCollection = (name: string): Grant => {
   return { type: 'keys', area: 'collections', access: 'read', start, end: prefixEnd(start) };
 };
 
-test('every call that the door counts has a kind', () => {
+test('every call that the admission controller counts has a kind', () => {
   const { Commits, Machines, Purges, RawBatch } = flotillapb;
   const counted = [TinyKv, Transactions, Commits, Machines, Purges, RawBatch]
     .flatMap((service) => Object.values(service) as MethodDefinition<unknown, unknown>[])
@@ -211,23 +211,23 @@ test('a user gets neither the names nor the keys of what the user may not read, 
   expect(text).toContain('flotilla_load_reads_total{kind="raw",collection=""} 4');
 });
 
-test('the door books refusals, and the wait of a call that begins late', async () => {
+test('the admission controller books refusals, and the wait of a call that begins late', async () => {
   const world = new SimulatedWorld(1);
   const runtime = world.createRuntime('store');
-  const door = new Door(runtime);
-  const visitor = door.visitorOf({}, () => billing);
+  const admission = new AdmissionController(runtime);
+  const tenant = admission.tenantOf({}, () => billing);
   const request = { key: entry('clicks', 'k'), value: Buffer.alloc(0) };
   const calls = Array.from({ length: 5_000 }, () =>
-    visitor.run(demandFor('write', 1), {
+    tenant.run(demandFor('write', 1), {
       ...{ kind: kindOf(Transactions.kvWriteEntry), request, patienceMs: 200 },
       run: () => runtime.timers.sleep(150).then(() => ({})),
       refused: () => refusal,
     }),
   );
-  door.noteRefusedByClient(7, billing);
+  admission.noteRefusedByClient(7, billing);
   await world.advance(2_000);
   const refused = (await Promise.all(calls)).filter((answer) => answer === refusal).length;
-  const { clients, slowCalls, spaces } = door.ledger.report(10);
+  const { clients, slowCalls, spaces } = admission.ledger.report(10);
   expect(refused).toBeGreaterThan(0);
   expect(spaces).toMatchObject([{ tally: { refused, writes: 5_000 - refused } }]);
   expect(clients).toMatchObject([{ tally: { refused: refused + 7 } }]);

@@ -146,7 +146,7 @@ export class Prewriter {
     try {
       await this.#lockAll(groups);
     } catch (error) {
-      // A refused batch is never locked, and all others have been answered. Rollbacks pass a store's door, so needless ones would keep out
+      // A refused batch is never locked, and all others have been answered. Rollbacks pass admission, so needless ones would keep out
       // the work for which the refusal was to make room.
       if (isOverloaded(error) && !this.hasLostAnswer && this.#plan.earlierLocks === 'none')
         this.leftByConflict = this.#locked.length > 0 ? 'locks' : 'nothing';

@@ -5,7 +5,7 @@ import type { RaftStoreConfig } from '@flotilla/raftstore';
 import { createSeededRandom } from '@flotilla/runtime';
 import { type Counts, TestCluster, type TestClusterOptions } from '@flotilla/test-harness';
 import type { TransactionLimits } from '@flotilla/transaction/store';
-import { doorRulesOf } from './floods/doors.ts';
+import { admissionRulesOf } from './floods/admission.ts';
 
 /** What a limit may be besides its default. */
 interface Choices {
@@ -100,7 +100,8 @@ const client: Record<'callsAtOnce', Choices> = {
   callsAtOnce: { tiny: [1], isRare: true },
 };
 
-const door: Record<'doorLimit', Choices> = {
+const admission: Record<'doorLimit', Choices> = {
+  // The name seeds the draw, so another name would change every seed.
   doorLimit: { tiny: [2, 4, 8], loadsDisk: true, isRare: true },
 };
 
@@ -129,7 +130,7 @@ export interface DrawnClusterOptions extends TestClusterOptions {
   readonly coordinates?: boolean;
   /** Whether several callers share a client, and may wait for each other. */
   readonly sharesClients?: boolean;
-  /** Whether floods come. To fill a door of the default size, they would need more calls than a seed can afford. */
+  /** Whether floods come. To fill a work queue of the default size, they would need more calls than a seed can afford. */
   readonly isFlooded?: boolean;
   /** How long the clients work. With it, half of the seeds begin in the former layout of transactions' keys, and convert on the way. */
   readonly upgradesWithinMs?: number;
@@ -153,7 +154,7 @@ export class DrawnCluster extends TestCluster {
     const machineConfig = coordinates ? draw(coordination) : {};
     const clientLimits = sharesClients ? draw(client) : {};
     const floodedLimit = createSeededRandom(options.seed).fork('flooded door').integer(2, 9) * (isDiskSlow ? 4 : 1);
-    const doorLimits = isFlooded ? { doorLimit: floodedLimit } : draw(door);
+    const admissionLimits = isFlooded ? { doorLimit: floodedLimit } : draw(admission);
     const machines = coordinates ? [createCoordinationMachine(machineConfig)] : [];
     const fastPath = fastPaths[createSeededRandom(options.seed).fork('fast path').integer(0, fastPaths.length)];
     const upgradeMs = Math.floor(
@@ -165,7 +166,7 @@ export class DrawnCluster extends TestCluster {
       ...layout,
       ...clientLimits,
       fastPath,
-      doorRules: doorRulesOf(doorLimits['doorLimit']),
+      admissionRules: admissionRulesOf(admissionLimits['doorLimit']),
       engineLimits,
       transactionLimits,
       machines,
@@ -177,7 +178,7 @@ export class DrawnCluster extends TestCluster {
       ...transactionLimits,
       ...machineConfig,
       ...clientLimits,
-      ...doorLimits,
+      ...admissionLimits,
       ...layout,
       fastPath,
     });

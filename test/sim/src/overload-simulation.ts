@@ -5,8 +5,8 @@ import type { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
 import { oneOf } from './draws.ts';
 import type { FaultContext } from './fault-context.ts';
+import { admissionCountsOf, busyWorkQueuesOf } from './floods/admission.ts';
 import { describeFloodCall } from './floods/check-effects.ts';
-import { busyDoorsOf, doorCountsOf } from './floods/doors.ts';
 import { type FloodCall, Flooder, floodCollections, floodKinds, floodLockTtlMs } from './floods/flooder.ts';
 import { drawFlood } from './floods/floods.ts';
 import { drawPlan, type SimulationPlan } from './plan.ts';
@@ -14,7 +14,7 @@ import { type SimulationOutcome, simulate } from './simulation.ts';
 import { ViolationError } from './violation-error.ts';
 
 const limitMs = 120_000;
-/** The doors are empty this long after the last call of a flood. */
+/** The admission controllers are empty this long after the last call of a flood. */
 const recoveryMs = 2_000;
 /** A call takes no longer than this while nobody floods. */
 const quickMs = 200;
@@ -62,7 +62,7 @@ async function floodAlone(context: FaultContext): Promise<void> {
   await cluster.run(lock.release(), limitMs);
 
   await cluster.sleep(recoveryMs);
-  const busy = busyDoorsOf(
+  const busy = busyWorkQueuesOf(
     cluster,
     cluster.scheduler.regions().map(({ region }) => region),
   );
@@ -72,11 +72,11 @@ async function floodAlone(context: FaultContext): Promise<void> {
     if (term !== (terms.get(regionId) ?? term))
       throw new ViolationError(`flood alone: region ${regionId} has had an election`);
   }
-  const { dropped, refused, waited } = doorCountsOf(cluster);
+  const { dropped, refused, waited } = admissionCountsOf(cluster);
   cluster.upkeep.follow(() => ({
-    'waits at doors': waited,
-    'refusals at doors': refused,
-    'dropped at doors': dropped,
+    'waits in admission': waited,
+    'refusals in admission': refused,
+    'dropped in admission': dropped,
   }));
   await cluster.run(bystander.close(), limitMs);
 }

@@ -2,7 +2,7 @@ import { dataRange, storedFamilies } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { type ClusterActivity, findUnrest, storedPeers, type TestCluster, type TestNode } from '@flotilla/test-harness';
-import { busyDoorsOf } from './floods/doors.ts';
+import { busyWorkQueuesOf } from './floods/admission.ts';
 import { ViolationError } from './violation-error.ts';
 
 /** With ticks of 100 ms, a cluster has to be at rest this long after its last fault. */
@@ -21,7 +21,7 @@ export function unrestOf(cluster: TestCluster, scheduler: SchedulerActivity): st
   return [
     ...cluster.nodes.filter(({ store }) => store === undefined).map(({ name }) => `${name} is down`),
     ...findUnrest({ ...scheduler, stores }),
-    ...busyDoorsOf(cluster, scheduler.regions),
+    ...busyWorkQueuesOf(cluster, scheduler.regions),
     ...cluster.nodes.filter(hasUnownedData).map(({ storeId }) => `store ${storeId} keeps data of no replica`),
   ];
 }

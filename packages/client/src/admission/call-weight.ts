@@ -1,7 +1,7 @@
 /** No call weighs more, so that several of the heaviest can overlap their round trips. */
 const heaviest = 64;
 /**
- * This many keys of one call, or this many bytes, cost about as much as a call on a single small key. Bytes count as at a store's door. If
+ * This many keys of one call, or this many bytes, cost about as much as a call on a single small key. Bytes count as in a store's admission. If
  * they counted for less, a few clients would begin seconds of a store's work at once, and a round of `Pace` would take as long.
  */
 const keysPerWeight = 2;

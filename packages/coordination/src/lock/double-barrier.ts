@@ -137,7 +137,7 @@ export class DoubleBarrier {
       if (oldest === undefined) break;
       const isOldest = Buffer.compare(oldest.key, key) === 0;
       if (isOldest && waiters.length === 1) {
-        await this.#closeDoor(key, signal);
+        await this.#closeBarrier(key, signal);
         continue;
       }
       if (!isOldest && waiters.some((kv) => Buffer.compare(kv.key, key) === 0)) {
@@ -151,7 +151,7 @@ export class DoubleBarrier {
   }
 
   /** Deletes the last participant's key and `ready`, unless another participant has come meanwhile. */
-  async #closeDoor(key: Uint8Array, signal: AbortSignal): Promise<void> {
+  async #closeBarrier(key: Uint8Array, signal: AbortSignal): Promise<void> {
     const { backend, runtime } = this.#options;
     const { key: from, end } = leaseKeysOf(`${this.#name}/waiters`);
     const absent = { target: 'createRevision', createRevision: 0n, result: '=' } as const;

@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@flotilla/protocol';
 import type { Call, ServedMethod } from '@flotilla/rpc/server';
-import { callKinds, connectedClient, type Door, demandFor, type Rank } from '@flotilla/server';
+import { type AdmissionController, callKinds, connectedClient, demandFor, type Rank } from '@flotilla/server';
 import { etcdError } from '../etcd-error.ts';
 
 const { KV, Lease } = etcdserverpb;
@@ -19,25 +19,25 @@ const ranks = new Map<string, Rank>([
 ]);
 
 /**
- * Lets the calls of etcd's clients pass the store's door, each connection as one client. A call waits for half of its timeout at most, so that
+ * Lets the calls of etcd's clients pass admission, each connection as one client. A call waits for half of its timeout at most, so that
  * one that begins has time to end. A refused call gets etcd's "too many requests".
  */
-export function behindDoor(methods: readonly ServedMethod[], door: Door): ServedMethod[] {
+export function withAdmission(methods: readonly ServedMethod[], admission: AdmissionController): ServedMethod[] {
   return methods.map((served): ServedMethod => {
     const rank = ranks.get(served.method.path);
     if (served.type !== 'unary' || rank === undefined) return served;
     const kind = callKinds.get(served.method.path);
-    const visitorOf = (call: Call) => door.visitorOf(call.connection ?? served, () => clientOf(call));
+    const tenantOf = (call: Call) => admission.tenantOf(call.connection ?? served, () => clientOf(call));
     return {
       ...served,
       refusalOf(call) {
-        const visitor = visitorOf(call);
-        if (!visitor.isTurnedAway(rank, machineRegionId)) return undefined;
-        visitor.bookRefusal(kind, unread);
+        const tenant = tenantOf(call);
+        if (!tenant.isTurnedAway(rank, machineRegionId)) return undefined;
+        tenant.bookRefusal(kind, unread);
         return tooManyRequests;
       },
       answer: (request, call) =>
-        visitorOf(call).run(demandFor(rank, machineRegionId, 0, request.length), {
+        tenantOf(call).run(demandFor(rank, machineRegionId, 0, request.length), {
           patienceMs: (call.timeoutMs ?? Number.POSITIVE_INFINITY) / 2,
           isUnpaced: call.timeoutMs !== undefined,
           sender: call,

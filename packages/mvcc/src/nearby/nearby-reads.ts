@@ -5,7 +5,7 @@ import { assert } from '@flotilla/runtime';
 import { clusterKeyOf, laterOf, momentOf, mostMsBetween, renewalPeriodMs, userKeyOf } from '@flotilla/txn-format';
 import { followRow, followRows, type ReadAtOnce } from '../indexes/followed-rows.ts';
 import { readSafePoint } from '../records/safe-point-record.ts';
-import { enterReplica, type NamedKeys } from '../region-door.ts';
+import { checkReplica, type NamedKeys } from '../region-check.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionOutcome, ReplicaView } from '../region-storage.ts';
 import { spanOfRequest, spanOfScan } from '../request-span.ts';
@@ -99,7 +99,7 @@ export class NearbyReads {
     const { runtime, storage } = this.#steps;
     const context = contextOf(request);
     const named = namedIn(request);
-    let seen = enterReplica(storage, context, named);
+    let seen = checkReplica(storage, context, named);
     if (seen.type === 'refused') return create({ regionError: seen.error });
     if (this.#isClosed) return create({ regionError: notRecentEnough });
     const news = isProbe ? newsOfReplicas(seen.value, context) : undefined;
@@ -128,7 +128,7 @@ export class NearbyReads {
       watermarks.want(arrival.round);
       if (isLastLook) return create({ regionError: isProbe ? undefined : notRecentEnough, hasWaited });
       await watermarks.news();
-      seen = enterReplica(storage, context, named);
+      seen = checkReplica(storage, context, named);
       if (seen.type === 'refused') return create({ regionError: seen.error, hasWaited: true });
     }
   }
@@ -203,7 +203,7 @@ export class NearbyReads {
   }
 
   #viewOf(context: kvrpcpb.Context): RegionOutcome<ReplicaView> {
-    return enterReplica(this.#steps.storage, context, {});
+    return checkReplica(this.#steps.storage, context, {});
   }
 
   async #askLeader(

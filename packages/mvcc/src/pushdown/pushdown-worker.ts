@@ -61,7 +61,7 @@ interface Lane {
   errand: Errand | undefined;
 }
 
-/** Threads that take tasks from one queue. The store's door bounds that queue. */
+/** Threads that take tasks from one queue. The store's admission controller bounds that queue. */
 class PushdownThreads implements PushdownWorker {
   readonly isOnThread = true;
   readonly #entry: URL;

@@ -93,7 +93,7 @@ const { Commits, Machines, RawBatch, Transactions } = flotillapb;
 const { KV, Lease } = etcdserverpb;
 const [raw, txn, upkeep] = [kindsIn('raw'), kindsIn('transactional'), kindsIn('upkeep')];
 
-/** The requests and answers of etcd's protocol pass the door as bytes. A large answer comes in pieces, or tells its length. */
+/** The requests and answers of etcd's protocol pass admission as bytes. A large answer comes in pieces, or tells its length. */
 function etcd({ path }: { readonly path: string }, name: string, work: 'read' | 'write'): readonly [string, CallKind] {
   const tell: Tell<Uint8Array, { readonly length: number }> = (touches, request, answer) => {
     const key = name === 'lease' ? undefined : keyOfEtcdRequest(request, name === 'txn');
@@ -103,7 +103,7 @@ function etcd({ path }: { readonly path: string }, name: string, work: 'read' | 
   return [path, { name, area: 'etcd', work, isGet: false, tell }];
 }
 
-/** The kind of each call that the door counts, and of the waits for other transactions, by path. */
+/** The kind of each call that the admission controller counts, and of the waits for other transactions, by path. */
 export const callKinds: ReadonlyMap<string, CallKind> = new Map([
   raw(TinyKv.rawGet, 'get', 'read', (touches, { key }, answer) =>
     touches.key(key, key.length, answer?.value.length ?? 0),

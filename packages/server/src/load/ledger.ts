@@ -18,7 +18,7 @@ const mostSlowCalls = 64;
 export const exactGets = 8_192;
 const noKey = new Uint8Array(0);
 
-/** Stands for the answer to a call that the door has refused. */
+/** Stands for the answer to a call that the admission controller has refused. */
 export const refusal: object = Object.freeze({});
 
 /** The accounts of one store. */
@@ -62,7 +62,7 @@ export class Ledger {
   }
 
   /**
-   * Books a call that has arrived at `startMs`, has waited at the door for `waitedMs`, and ends at `endMs`. `answer` is `refusal`, or
+   * Books a call that has arrived at `startMs`, has waited for admission for `waitedMs`, and ends at `endMs`. `answer` is `refusal`, or
    * `undefined` after a failure. `calls` comes from `draw`.
    */
   book(

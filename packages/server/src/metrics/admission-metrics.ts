@@ -1,19 +1,19 @@
 import type { Registry } from 'prom-client';
-import type { Door } from '../door/door.ts';
-import type { GateFigures } from '../door/gate.ts';
+import type { AdmissionController } from '../admission/admission-controller.ts';
+import type { WorkQueueStats } from '../admission/work-queue.ts';
 import { ScrapedMetrics } from './scraped-metrics.ts';
 
-/** Adds the figures of a store's door to `registry`. The label `work` is `writes`, `reads` or `passes`. */
-export function registerDoorMetrics(registry: Registry, door: Pick<Door, 'figures'>): void {
+/** Adds the figures of a store's admission controller to `registry`. The label `work` is `writes`, `reads` or `passes`. */
+export function registerAdmissionMetrics(registry: Registry, admission: Pick<AdmissionController, 'figures'>): void {
   const metrics = new ScrapedMetrics(registry, 'flotilla_admission_');
-  const gates = () => Object.entries(door.figures().gates);
-  const byGate = (read: (figures: GateFigures) => number) => () =>
-    gates().map(([work, figures]) => [{ work }, read(figures)] as const);
+  const workQueues = () => Object.entries(admission.figures().workQueues);
+  const byWorkQueue = (read: (figures: WorkQueueStats) => number) => () =>
+    workQueues().map(([work, figures]) => [{ work }, read(figures)] as const);
   const gauge = (name: string, help: string, field: 'limit' | 'working' | 'waiting' | 'waitingBytes'): void =>
     metrics.gauge(
       name,
       help,
-      byGate((figures) => figures[field]),
+      byWorkQueue((figures) => figures[field]),
       ['work'],
     );
   gauge(
@@ -27,20 +27,20 @@ export function registerDoorMetrics(registry: Registry, door: Pick<Door, 'figure
   metrics.counter(
     'waits_total',
     'Requests that have begun after a wait.',
-    byGate(({ waited }) => waited),
+    byWorkQueue(({ waited }) => waited),
     ['work'],
   );
   metrics.counter(
     'wait_seconds_total',
     'The sum of those waits.',
-    byGate(({ waitedMs }) => waitedMs / 1_000),
+    byWorkQueue(({ waitedMs }) => waitedMs / 1_000),
     ['work'],
   );
   metrics.counter(
     'refused_requests_total',
     "Requests that were not begun: behind their client's `backlog`, at their `deadline`, for want of `memory`, or because the caller was `gone`.",
     () =>
-      gates().flatMap(([work, { refused }]) =>
+      workQueues().flatMap(([work, { refused }]) =>
         Object.entries(refused).map(([cause, count]) => [{ work, cause }, count] as const),
       ),
     ['work', 'cause'],
@@ -48,7 +48,7 @@ export function registerDoorMetrics(registry: Registry, door: Pick<Door, 'figure
   metrics.counter(
     'refused_by_clients_total',
     'Calls that clients have ended with a refusal for overload. A client reports each to one of its stores.',
-    () => door.figures().refusedByClients,
+    () => admission.figures().refusedByClients,
   );
 }
 

@@ -1,8 +1,8 @@
 import { flotillapb } from '@flotilla/protocol';
 import type { RaftStoreHandle, StoreMetricsSnapshot } from '@flotilla/raftstore';
 import type { Registry } from 'prom-client';
-import { doorOf } from '../door/door.ts';
-import { registerDoorMetrics } from './admission-metrics.ts';
+import { admissionControllerOf } from '../admission/admission-controller.ts';
+import { registerAdmissionMetrics } from './admission-metrics.ts';
 import { registerLoadMetrics } from './load-metrics.ts';
 import { ScrapedMetrics } from './scraped-metrics.ts';
 import { storeCounters, storeGauges, storeLatencies } from './store-figures.ts';
@@ -14,14 +14,14 @@ export interface MeasuredStore extends Pick<RaftStoreHandle, 'status'> {
   metrics?(): StoreMetricsSnapshot;
 }
 
-/** Adds a store's figures to `registry`, with those of its door if that is open; they are read from the store at each scrape. */
+/** Adds a store's figures to `registry`, with those of its admission controller if that is open; they are read from the store at each scrape. */
 export function registerStoreMetrics(registry: Registry, store: MeasuredStore): void {
   const scraped = new ScrapedMetrics(registry, 'flotilla_store_');
   registerRegionGauges(scraped, store);
-  const door = doorOf(store);
-  if (door !== undefined) {
-    registerDoorMetrics(registry, door);
-    registerLoadMetrics(registry, door.ledger);
+  const admission = admissionControllerOf(store);
+  if (admission !== undefined) {
+    registerAdmissionMetrics(registry, admission);
+    registerLoadMetrics(registry, admission.ledger);
   }
   const { metrics } = store;
   if (metrics === undefined) return;

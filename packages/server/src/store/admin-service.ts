@@ -3,8 +3,8 @@ import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import { type CallObserver, type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
+import { admissionControllerOf } from '../admission/admission-controller.ts';
 import type { ServerConfig } from '../config.ts';
-import { doorOf } from '../door/door.ts';
 import { storeLoad } from '../load/load-call.ts';
 import type { MeasuredStore } from '../metrics/store-metrics.ts';
 import { storeMetricsMessage } from '../metrics/store-metrics-message.ts';
@@ -55,7 +55,7 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
     },
     implementation: {
       storeLoad: serveUnary(flotillapb.Admin.storeLoad, context, async (request) =>
-        storeLoad(doorOf(options.store)?.ledger, request),
+        storeLoad(admissionControllerOf(options.store)?.ledger, request),
       ),
       storeStatus: serveUnary(status, context, async () => ({
         ...storeStatus(options),
@@ -83,7 +83,7 @@ export function troublesOf(
   return {
     cpuShortage: store.cpuShortage?.(),
     diskTrouble: store.diskTrouble?.(),
-    overload: doorOf(store)?.spell.report,
+    overload: admissionControllerOf(store)?.spell.report,
     links: linksOf(runtime),
     lockWait: transactions?.holders.longestWait(),
   };
@@ -123,7 +123,7 @@ export function storeStatus(
   const damage = options.damage?.();
   const regions = [...store.status()];
   const diskTrouble = store.diskTrouble?.();
-  const overload = doorOf(store)?.spell.report;
+  const overload = admissionControllerOf(store)?.spell.report;
   return flotillapb.StoreStatusResponse.create({
     clusterId,
     store: describe(),

@@ -2,9 +2,14 @@ import { flotillapb, type kvrpcpb, type raft_cmdpb } from '@flotilla/protocol';
 import type { CommandResult, RaftStoreHandle } from '@flotilla/raftstore';
 import { type Runtime, withOwnBytes } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
+import {
+  type AdmissionController,
+  admissionControllerOf,
+  openAdmissionController,
+  type WaitingSender,
+} from '../admission/admission-controller.ts';
+import { callInTurn, executeInTurn } from '../admission/admitted-calls.ts';
 import { defaultServerConfig, type ServerConfig } from '../config.ts';
-import { callInTurn, executeInTurn } from '../door/admitted-calls.ts';
-import { type Door, doorOf, openDoor, type SenderAtDoor } from '../door/door.ts';
 import { storeLoad } from '../load/load-call.ts';
 import { createBackupCalls } from './backup-calls.ts';
 import { readFeed } from './feed-calls.ts';
@@ -21,9 +26,9 @@ export interface LocalStoreCalls {
    *
    * @throws {RequestError} as a rejection, with code `invalidArgument`, for input that is out of its limits.
    */
-  call(path: string, request: unknown, sender?: SenderAtDoor): Promise<unknown> | undefined;
+  call(path: string, request: unknown, sender?: WaitingSender): Promise<unknown> | undefined;
   /** Runs a command of the store itself; `hear` is called once, perhaps at once. */
-  execute?(command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void, sender?: SenderAtDoor): void;
+  execute?(command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void, sender?: WaitingSender): void;
   /**
    * The stream that answers a request of the method at `path`; `undefined` for a method that is not offered here.
    *
@@ -40,7 +45,7 @@ export interface LocalStoreCalls {
  * The bytes of every answer are copies, which the client may pass to its caller. The bytes of a request are handed over: the store
  * may keep them, and the client must not change them afterwards.
  *
- * The calls pass the store's door as those of one client. Only with `runtime` is a door opened for a store that has none.
+ * The calls pass admission as those of one client. Only with `runtime` is an admission controller opened for a store that has none.
  */
 export function createLocalStore(
   store: RaftStoreHandle,
@@ -48,13 +53,13 @@ export function createLocalStore(
   transactions?: TransactionStore,
   runtime?: Runtime,
 ): Required<LocalStoreCalls> & { noteRefusedCalls?(calls: number): void } {
-  const door = runtime === undefined ? doorOf(store) : openDoor(store, runtime);
-  const calls = callsOf(store, config, transactions, runtime, door);
+  const admission = runtime === undefined ? admissionControllerOf(store) : openAdmissionController(store, runtime);
+  const calls = callsOf(store, config, transactions, runtime, admission);
   return {
     storeId: calls.storeId,
     call: (path, request, sender) => calls.call(path, request, sender)?.then((answer) => ownAnswer(path, answer)),
     execute: (command, hear, sender) => calls.execute(command, (result) => hear(ownResult(result)), sender),
-    noteRefusedCalls: (count) => door?.noteRefusedByClient(count, door.describeOwnClient?.()),
+    noteRefusedCalls: (count) => admission?.noteRefusedByClient(count, admission.describeOwnClient?.()),
     stream(path, request) {
       const stream = calls.stream(path, request);
       if (stream === undefined) return undefined;
@@ -70,7 +75,7 @@ export function createLocalStore(
 }
 
 /**
- * The calls of `createLocalStore` without the copies and the door, for the node's own servers, which only encode the answers. An answer
+ * The calls of `createLocalStore` without the copies and the admission controller, for the node's own servers, which only encode the answers. An answer
  * may hold bytes that the store still uses, or that other answers hold too.
  */
 export function createStoreCalls(
@@ -87,15 +92,15 @@ function callsOf(
   config: ServerConfig,
   transactions: TransactionStore | undefined,
   runtime: Runtime | undefined,
-  door: Door | undefined,
+  admission: AdmissionController | undefined,
 ): Required<LocalStoreCalls> {
   const handlers = storeHandlers(store, config, transactions);
   const backups = runtime === undefined ? undefined : createBackupCalls(store, runtime);
   const machines = createMachineCalls(store, config);
   const { Admin, Feeds, Machines } = flotillapb;
-  const own = door?.visitorOf(handlers, door.describeOwnClient);
-  const visitorOf = (sender?: SenderAtDoor) =>
-    sender?.client === undefined ? own : door?.visitorOf(sender.client, () => sender.clientInfo);
+  const own = admission?.tenantOf(handlers, admission.describeOwnClient);
+  const tenantOf = (sender?: WaitingSender) =>
+    sender?.client === undefined ? own : admission?.tenantOf(sender.client, () => sender.clientInfo);
   const execute = (command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void => {
     if (store.submit === undefined) void store.execute(command).then(hear);
     else store.submit(command, hear);
@@ -105,16 +110,16 @@ function callsOf(
     call(path, request, sender) {
       const handle = handlers.get(path);
       if (handle === undefined) {
-        if (door === undefined || path !== Admin.storeLoad.path) return backups?.call(path, request);
-        return Promise.resolve(storeLoad(door.ledger, request as flotillapb.StoreLoadRequest));
+        if (admission === undefined || path !== Admin.storeLoad.path) return backups?.call(path, request);
+        return Promise.resolve(storeLoad(admission.ledger, request as flotillapb.StoreLoadRequest));
       }
-      const visitor = visitorOf(sender);
-      return visitor === undefined ? handle(request as never) : callInTurn(visitor, path, request, handle, sender);
+      const tenant = tenantOf(sender);
+      return tenant === undefined ? handle(request as never) : callInTurn(tenant, path, request, handle, sender);
     },
     execute:
       own === undefined
         ? execute
-        : (command, hear, sender) => executeInTurn(visitorOf(sender) ?? own, command, execute, hear, sender),
+        : (command, hear, sender) => executeInTurn(tenantOf(sender) ?? own, command, execute, hear, sender),
     stream(path, request) {
       if (path === Feeds.readFeed.path)
         return transactions && readFeed(transactions, config, request as kvrpcpb.FeedRequest);

@@ -12,11 +12,16 @@ import {
 import { largeAnswers } from '../access/call-access.ts';
 import type { Caller } from '../access/caller.ts';
 import { connectedClient } from '../access/connected-client.ts';
+import {
+  type AdmissionController,
+  openAdmissionController,
+  slowsClientDown,
+  type Tenant,
+} from '../admission/admission-controller.ts';
+import { followRequest, refusedAnswer } from '../admission/admitted-calls.ts';
+import { demandOf, type Placed, patienceOf } from '../admission/demands.ts';
+import type { Ticket } from '../admission/ticket.ts';
 import type { ServerConfig } from '../config.ts';
-import { followRequest, refusedAnswer } from '../door/admitted-calls.ts';
-import { demandOf, type Placed, patienceOf } from '../door/demands.ts';
-import { type Door, openDoor, slowsClientDown, type Visitor } from '../door/door.ts';
-import type { Ticket } from '../door/ticket.ts';
 import { callKinds } from '../load/call-kinds.ts';
 import { refusal as refusedCall } from '../load/ledger.ts';
 import { HeldCommands } from './held-commands.ts';
@@ -52,7 +57,7 @@ export interface ServedCommandsParts {
   readonly calls: Required<LocalStoreCalls>;
   /** Calls that are commands of the store itself, which take no promise. */
   readonly singleKeyCalls: ReadonlyMap<flotillapb.CommandMethod, SingleKeyCall<unknown, unknown>>;
-  readonly door: Door;
+  readonly admission: AdmissionController;
   readonly config: ServerConfig;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -71,7 +76,7 @@ export function servedCommandsPartsOf(options: TinyKvServiceOptions): ServedComm
       [CommandMethod.RawPut, single.put as SingleKeyCall<unknown, unknown>],
       [CommandMethod.RawDelete, single.delete as SingleKeyCall<unknown, unknown>],
     ]),
-    door: openDoor(store, runtime),
+    admission: openAdmissionController(store, runtime),
     config,
     timers: runtime.timers,
     logger: runtime.logger,
@@ -107,7 +112,7 @@ interface Run {
   readonly startMs: number;
   /** Set once it has been decoded and permitted, until it is booked. */
   request: unknown;
-  /** Set once the door has let it in. */
+  /** Set once the admission controller has let it in. */
   ticket: Ticket | undefined;
   waitedMs: number | undefined;
 }
@@ -118,10 +123,10 @@ export class ServedCommands {
   readonly #parts: ServedCommandsParts;
   readonly #caller: Caller | undefined;
   readonly #onEnd: () => void;
-  readonly #visitor: Visitor;
+  readonly #tenant: Tenant;
   readonly #held = new HeldCommands((batch) => this.#takeNotes(batch));
-  /** The commands that wait at the door, by their ids. */
-  readonly #atDoor = new TransientMap<number, Ticket>();
+  /** The commands that wait for admission, by their ids. */
+  readonly #waitingTickets = new TransientMap<number, Ticket>();
   readonly #budget = new AnswerBudget();
   #underWay = 0;
   /** The part of `#underWay` that is set aside: those of the first `#asideUpTo` commands that have no answer yet. */
@@ -144,7 +149,7 @@ export class ServedCommands {
     this.#parts = parts;
     this.#caller = caller;
     this.#onEnd = onEnd;
-    this.#visitor = parts.door.visitorOf(this, () => this.#clientBy(undefined));
+    this.#tenant = parts.admission.tenantOf(this, () => this.#clientBy(undefined));
   }
 
   /**
@@ -183,7 +188,7 @@ export class ServedCommands {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#silence?.cancel();
-    for (const ticket of this.#atDoor.values()) ticket.drop();
+    for (const ticket of this.#waitingTickets.values()) ticket.drop();
     this.#onEnd();
   }
 
@@ -224,9 +229,9 @@ export class ServedCommands {
 
   #takeNotes({ client, givenUp, refusedCalls }: flotillapb.CommandBatch): void {
     // A stream keeps its first name, or one connection could pose as any number of clients.
-    if (client !== undefined && this.#begun === 0) this.#visitor.client = this.#clientBy(client);
-    if (refusedCalls !== undefined) this.#parts.door.noteRefusedByClient(refusedCalls, this.#visitor.client);
-    if (givenUp !== undefined) for (const id of givenUp.ids) this.#atDoor.get(id)?.drop();
+    if (client !== undefined && this.#begun === 0) this.#tenant.client = this.#clientBy(client);
+    if (refusedCalls !== undefined) this.#parts.admission.noteRefusedByClient(refusedCalls, this.#tenant.client);
+    if (givenUp !== undefined) for (const id of givenUp.ids) this.#waitingTickets.get(id)?.drop();
   }
 
   #run({ id, method: name, request: bytes }: flotillapb.Command, isLarge: boolean): void {
@@ -250,7 +255,7 @@ export class ServedCommands {
       const { path, request } = this.#read(method, bytes);
       run.request = request;
       const demand = demandOf(path, request);
-      const ticket = demand && this.#visitor.enter(demand);
+      const ticket = demand && this.#tenant.enter(demand);
       if (ticket === undefined || ticket.isIn) this.#begin(run, path, request, ticket);
       else this.#awaitTurn(run, path, request, ticket);
     } catch (error) {
@@ -259,16 +264,16 @@ export class ServedCommands {
   }
 
   #awaitTurn(run: Run, path: string, request: unknown, ticket: Ticket): void {
-    this.#atDoor.set(run.id, ticket);
+    this.#waitingTickets.set(run.id, ticket);
     ticket.awaitTurn({
       patienceMs: patienceOf(request as Placed),
       begin: (waitedMs) => {
-        this.#atDoor.delete(run.id);
+        this.#waitingTickets.delete(run.id);
         if (slowsClientDown(ticket.demand)) run.waitedMs = Math.round(waitedMs);
         this.#begin(run, path, request, ticket);
       },
       refuse: (refusal) => {
-        this.#atDoor.delete(run.id);
+        this.#waitingTickets.delete(run.id);
         this.#book(run, refusedCall, this.#parts.nowMs());
         this.#answer(run, refusedAnswer(path, refusal));
       },
@@ -284,7 +289,7 @@ export class ServedCommands {
         calls.execute(single.commandOf(request), (result) => this.#answer(run, single.responseOf(result)));
         return;
       }
-      noteClient((request as Placed).context, this.#visitor.client);
+      noteClient((request as Placed).context, this.#tenant.client);
       if (ticket !== undefined) followRequest(request as Placed, ticket);
       const answered = calls.call(path, request);
       if (answered === undefined) throw new RequestError('unimplemented', 'method: not offered by this server');
@@ -344,12 +349,12 @@ export class ServedCommands {
     const { method, request, startMs, ticket } = run;
     if (method === undefined || request === undefined) return;
     run.request = undefined;
-    const { ledger } = this.#parts.door;
+    const { ledger } = this.#parts.admission;
     const kind = callKinds.get(method.path);
     const calls = ledger.draw(kind);
     if (kind === undefined || calls === 0) return;
     const waitedMs = (ticket?.startMs ?? startMs) - startMs;
-    ledger.book(this.#visitor.client, kind, request, answer, startMs, waitedMs, calls, endMs);
+    ledger.book(this.#tenant.client, kind, request, answer, startMs, waitedMs, calls, endMs);
   }
 
   #send({ isLarge, number, ticket }: Run, answer: flotillapb.CommandAnswer): void {

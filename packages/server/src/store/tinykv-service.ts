@@ -14,9 +14,9 @@ import type { TransactionStore } from '@flotilla/transaction/store';
 import type { Peer } from '../access/call-guard.ts';
 import { connectedClient } from '../access/connected-client.ts';
 import { senderOf } from '../access/sender.ts';
+import { openAdmissionController } from '../admission/admission-controller.ts';
+import { callInTurn } from '../admission/admitted-calls.ts';
 import type { ServerConfig } from '../config.ts';
-import { callInTurn } from '../door/admitted-calls.ts';
-import { openDoor } from '../door/door.ts';
 import { createPeerService } from '../transport/peer-service.ts';
 import { storeHandlers } from './store-handlers.ts';
 
@@ -75,20 +75,20 @@ export function createTinyKvService(options: TinyKvServiceOptions): GrpcService 
 export function serveStoreCalls(service: object, options: TinyKvServiceOptions): GrpcService {
   const context = callContextOf(options);
   const handlers = storeHandlers(options.store, options.config, options.transactions);
-  const door = openDoor(options.store, options.runtime);
+  const admission = openAdmissionController(options.store, options.runtime);
   const methods = Object.entries(service) as [string, MethodDefinition<never, unknown>][];
   const serve = (method: MethodDefinition<never, unknown>) => {
     const handle = handlers.get(method.path);
     return handle === undefined
       ? serveUnimplemented(method, context, noTransactions)
       : serveUnary(method, context, (request, caller = {}) => {
-          const visitor = door.visitorOf(caller.connection ?? handlers, () =>
+          const tenant = admission.tenantOf(caller.connection ?? handlers, () =>
             connectedClient({
               address: (caller.connection as Peer | undefined)?.from,
               user: senderOf(request)?.boundUser,
             }),
           );
-          return callInTurn(visitor, method.path, request, handle, caller);
+          return callInTurn(tenant, method.path, request, handle, caller);
         });
   };
   return {

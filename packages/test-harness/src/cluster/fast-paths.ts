@@ -67,7 +67,7 @@ const storeEnded = {
 
 /**
  * The store in a client's process, which `channels` reach without a link. The client outlives the store's runs, and the store has the id 0
- * while it does not run. `client` stands for the client at the store's door.
+ * while it does not run. `client` stands for the client in the store's admission.
  */
 export function embeddedStore(
   channels: StoreChannels,

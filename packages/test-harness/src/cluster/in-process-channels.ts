@@ -23,7 +23,7 @@ export interface InProcessChannelsOptions extends ClientLinkOptions {
 /** Gives the request that is to run, or throws the refusal. */
 export type Admit = <Request>(path: string, request: Request) => Request;
 
-/** What the sender of a request has to do with the request's wait at a store's door. */
+/** What the sender of a request has to do with the request's wait for admission at a store. */
 type Sender = NonNullable<Parameters<LocalStore['call']>[2]>;
 
 /** A store counts as answering for this long after an answer, as it does on a real command stream. */
@@ -34,7 +34,7 @@ export const embeddedSenders = new WeakMap<AbortSignal, Sender>();
 
 /**
  * Carries a client's requests to the stores of a test cluster, in virtual time; a store's end breaks its pending calls. The channels are
- * one visitor at the door of each store.
+ * one tenant of the admission controller of each store.
  */
 export class InProcessChannels implements StoreChannels {
   readonly #options: InProcessChannelsOptions;

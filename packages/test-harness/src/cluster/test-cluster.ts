@@ -21,7 +21,7 @@ import {
 } from '@flotilla/raftstore';
 import { assert, createMemoryLogger, type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
 import { MockScheduler, type SchedulerClient } from '@flotilla/scheduler-client';
-import { type DoorRules, openDoor } from '@flotilla/server';
+import { type AdmissionRules, openAdmissionController } from '@flotilla/server';
 import { createLocalStore } from '@flotilla/server/local-store';
 import {
   type ChangeCalls,
@@ -70,7 +70,7 @@ export interface TestClusterOptions {
   readonly engineLimits?: Partial<EngineLimits> | undefined;
   readonly transactionLimits?: Partial<TransactionLimits> | undefined;
   /** Other limits of the stores' admission than the defaults. */
-  readonly doorRules?: DoorRules | undefined;
+  readonly admissionRules?: AdmissionRules | undefined;
   /** @deprecated Use `transactionLimits.walkedVersions`. */
   readonly maxWalkedVersions?: number | undefined;
   /** Until this time of the world, stores write transactions' keys in the former layout, as in a cluster that is being upgraded. */
@@ -134,7 +134,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #marksDatabases: boolean;
   readonly #limits: Pick<
     TestClusterOptions,
-    'engineLimits' | 'transactionLimits' | 'doorRules' | 'maxWalkedVersions' | 'formerLayoutUntilMs'
+    'engineLimits' | 'transactionLimits' | 'admissionRules' | 'maxWalkedVersions' | 'formerLayoutUntilMs'
   >;
   /** For each running store, what ends its place in the tallies. */
   readonly #tallied = new Map<TestNode, readonly (() => void)[]>();
@@ -257,7 +257,7 @@ export class TestCluster implements AsyncDisposable {
     node.schedulerLink = new SchedulerLink(this.#connectScheduler(node.runtime), run);
     const store = await this.run(this.#openStore(node, run, node.schedulerLink));
     node.store = store;
-    openDoor(store, node.runtime, this.#limits.doorRules);
+    openAdmissionController(store, node.runtime, this.#limits.admissionRules);
     const thread = new StoreThread(this.clock.timers, {
       hold: () => this.#hold(node),
       release: () => this.#release(node),

@@ -1,13 +1,13 @@
 import type { StoreChannels } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { defaultDoorRules } from '@flotilla/server';
+import { defaultAdmissionRules } from '@flotilla/server';
 import { expect, it } from 'vitest';
 import { TestCluster } from '../../src/index.ts';
 
 /** One store that begins one write at a time, and takes 10 ms for each. */
 async function narrowStore() {
-  const writes = { ...defaultDoorRules.writes, least: 1, first: 1, most: 1 };
-  const cluster = await TestCluster.start(1, { doorRules: { ...defaultDoorRules, writes } });
+  const writes = { ...defaultAdmissionRules.writes, least: 1, first: 1, most: 1 };
+  const cluster = await TestCluster.start(1, { admissionRules: { ...defaultAdmissionRules, writes } });
   const node = await cluster.awaitLeader();
   await cluster.put('first', '');
   node.requestMs = 10;

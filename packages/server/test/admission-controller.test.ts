@@ -2,11 +2,11 @@ import { coordinationpb, etcdserverpb, flotillapb, kvrpcpb, tinykvpb } from '@fl
 import { SimulatedWorld } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
 import { expect, test } from 'vitest';
+import { AdmissionController } from '../src/admission/admission-controller.ts';
+import { refusedAnswer } from '../src/admission/admitted-calls.ts';
+import { demandFor, demandOf, demands, patienceOf } from '../src/admission/demands.ts';
+import type { Rank, Ticket } from '../src/admission/ticket.ts';
 import { defaultServerConfig } from '../src/config.ts';
-import { refusedAnswer } from '../src/door/admitted-calls.ts';
-import { demandFor, demandOf, demands, patienceOf } from '../src/door/demands.ts';
-import { Door } from '../src/door/door.ts';
-import type { Rank, Ticket } from '../src/door/ticket.ts';
 import { storeHandlers } from '../src/store/store-handlers.ts';
 import { FakeStore } from './fake-store.ts';
 
@@ -19,11 +19,11 @@ interface Ask {
   readonly isGone?: () => boolean;
 }
 
-/** A door before a store that serves one request after another, each in `costMs`, and answers `tripMs` later. */
-function doorOf(costMs: number, tripMs = 0) {
+/** An admission controller before a store that serves one request after another, each in `costMs`, and answers `tripMs` later. */
+function controlledStore(costMs: number, tripMs = 0) {
   const world = new SimulatedWorld(1);
   const runtime = world.createRuntime('store');
-  const door = new Door(runtime);
+  const admission = new AdmissionController(runtime);
   const store = { freeAtMs: 0, underWay: 0, mostUnderWay: 0, served: 0 };
   const serve = async (): Promise<void> => {
     store.freeAtMs = Math.max(store.freeAtMs, world.nowMs) + costMs;
@@ -36,7 +36,7 @@ function doorOf(costMs: number, tripMs = 0) {
   const ask = (client: object, plan: Ask = {}, work: (ticket: Ticket) => Promise<unknown> = serve) => {
     const { bytes, patienceMs = Number.POSITIVE_INFINITY, rank = 'write', regionId = 1 } = plan;
     const startMs = world.nowMs;
-    return door.visitorOf(client).run<number | string>(demandFor(rank, regionId, 0, bytes), {
+    return admission.tenantOf(client).run<number | string>(demandFor(rank, regionId, 0, bytes), {
       patienceMs,
       isUnpaced: plan.isUnpaced,
       sender: { isGone: plan.isGone ?? (() => false) },
@@ -59,13 +59,13 @@ function doorOf(costMs: number, tripMs = 0) {
     await world.advance(ms);
     return Promise.all(calls);
   };
-  return { ask, door, press, settled, sleep: (ms: number) => runtime.timers.sleep(ms), store, world };
+  return { ask, admission, press, settled, sleep: (ms: number) => runtime.timers.sleep(ms), store, world };
 }
 
 const times = <Item>(count: number, make: (at: number) => Item) => Array.from({ length: count }, (_, at) => make(at));
 
 test('the requests under way stay few, however many clients press, and the store never idles', async () => {
-  const { press, store, world } = doorOf(0.25);
+  const { press, store, world } = controlledStore(0.25);
   times(16, () => press(200));
   await world.advance(2_000);
   store.mostUnderWay = 0;
@@ -75,7 +75,7 @@ test('the requests under way stay few, however many clients press, and the store
 });
 
 test('the limit rises until a long link is full', async () => {
-  const { press, store, world } = doorOf(0.05, 100);
+  const { press, store, world } = controlledStore(0.05, 100);
   press(4_000);
   await world.advance(5_000);
   const before = store.served;
@@ -84,7 +84,7 @@ test('the limit rises until a long link is full', async () => {
 });
 
 test('a light client waits for no flood', async () => {
-  const { ask, press, settled, world } = doorOf(0.25);
+  const { ask, press, settled, world } = controlledStore(0.25);
   press(3_000);
   await world.advance(2_000);
   const light = {};
@@ -94,14 +94,14 @@ test('a light client waits for no flood', async () => {
 });
 
 test('clients get equal parts, however many requests each sends', async () => {
-  const { press, world } = doorOf(0.25);
+  const { press, world } = controlledStore(0.25);
   const [few, many] = [press(400), press(2_000)];
   await world.advance(5_000);
   expect(few.served / many.served).toBeGreaterThan(0.9);
 });
 
 test("one client's slow requests do not come to fill the limit", async () => {
-  const { press, sleep, world } = doorOf(0);
+  const { press, sleep, world } = controlledStore(0);
   press(2_000, {}, () => sleep(150));
   const quick = press(2_000, {}, () => sleep(2));
   await world.advance(1_000);
@@ -109,26 +109,26 @@ test("one client's slow requests do not come to fill the limit", async () => {
 });
 
 test('large requests take the room of many', async () => {
-  const { ask, store } = doorOf(10);
+  const { ask, store } = controlledStore(10);
   const client = {};
   times(100, () => ask(client, { bytes: 200_000 }));
   expect(store.underWay).toBe(21);
 });
 
 test('what finishes begun work never waits, and new work gives way to it', async () => {
-  const { ask, door, store } = doorOf(1);
+  const { ask, admission, store } = controlledStore(1);
   const client = {};
   times(2_000, () => ask(client, { rank: 'finishing' }));
   void ask(client);
-  expect([store.underWay, door.figures().gates.writes.waiting]).toEqual([2_000, 1]);
+  expect([store.underWay, admission.figures().workQueues.writes.waiting]).toEqual([2_000, 1]);
 });
 
-test('passes go one at a time while reads wait, and are not starved', async () => {
-  const { press, sleep, world } = doorOf(0.1);
+test('bulk requests go one at a time while reads wait, and are not starved', async () => {
+  const { press, sleep, world } = controlledStore(0.1);
   let [underWay, most] = [0, 0];
   press(2_000, { rank: 'read' });
   await world.advance(500);
-  const scans = press(120, { rank: 'pass' }, async () => {
+  const scans = press(120, { rank: 'bulk' }, async () => {
     most = Math.max(most, ++underWay);
     await sleep(5);
     underWay -= 1;
@@ -138,19 +138,19 @@ test('passes go one at a time while reads wait, and are not starved', async () =
 });
 
 test('requests that are answered at once leave the event loop a turn after each limit', async () => {
-  const { ask, door, settled } = doorOf(0);
+  const { ask, admission, settled } = controlledStore(0);
   const client = {};
   const reader = async () => {
     for (let reads = 0; reads < 600; reads += 1) await ask(client, { rank: 'read' }, async () => {});
   };
   const readers = times(2, reader);
   for (let steps = 0; steps < 10_000; steps += 1) await undefined;
-  expect(door.figures().gates.reads.waiting).toBeGreaterThan(0);
+  expect(admission.figures().workQueues.reads.waiting).toBeGreaterThan(0);
   await settled(readers, 1);
 });
 
 test('a region that serves nothing keeps its own requests waiting, in their order, and no others', async () => {
-  const { ask, settled, sleep, world } = doorOf(0.1);
+  const { ask, settled, sleep, world } = controlledStore(0.1);
   const client = {};
   const begun: number[] = [];
   const stuck = times(2_000, (n) =>
@@ -168,33 +168,33 @@ test('a region that serves nothing keeps its own requests waiting, in their orde
 });
 
 test('requests that wait for a lock keep out nobody, and so not its holder', async () => {
-  const { ask, settled, sleep } = doorOf(1);
+  const { ask, settled, sleep } = controlledStore(1);
   const client = {};
   times(5_000, () => ask(client, {}, (ticket) => Promise.resolve(ticket.setAside()).then(() => sleep(3_000))));
   expect(await settled([ask(client)])).toEqual([1]);
 });
 
 test('a wait ends with its patience or its caller, and a client with a backlog is refused at once', async () => {
-  const { ask, door, settled, store, world } = doorOf(2);
+  const { ask, admission, settled, store, world } = controlledStore(2);
   const client = {};
   const burst = times(1_500, () => ask(client));
   const short = [ask(client, { patienceMs: 100 }), ask(client, { isGone: () => true })];
   await world.advance(1_001);
   expect(await ask(client)).toBe('backlog');
-  expect(door.spell.report).toBeUndefined();
+  expect(admission.spell.report).toBeUndefined();
   await world.advance(200);
   expect(await ask(client)).toBe('backlog');
-  expect(door.spell.report).toEqual({ refusals: 3, forMs: 1_101 });
+  expect(admission.spell.report).toEqual({ refusals: 3, forMs: 1_101 });
   expect(await settled(short)).toEqual(['deadline', 'gone']);
   expect((await Promise.all(burst)).every((outcome) => typeof outcome === 'number')).toBe(true);
-  expect([store.served, door.spell.report]).toEqual([1_500, undefined]);
+  expect([store.served, admission.spell.report]).toEqual([1_500, undefined]);
 });
 
 test('the bytes that wait are bounded, and a further client still finds room', async () => {
-  const { ask, door, settled } = doorOf(1);
+  const { ask, admission, settled } = controlledStore(1);
   const [flood, other] = [{}, {}];
   const calls = times(200, () => ask(flood, { bytes: 4 * 1024 * 1024 }));
-  expect(door.figures().gates.writes.waitingBytes).toBe(256 * 1024 * 1024);
+  expect(admission.figures().workQueues.writes.waitingBytes).toBe(256 * 1024 * 1024);
   expect(await settled([calls.at(-1)!, ...times(2, () => ask(other))])).toEqual([
     'memory',
     expect.any(Number),
@@ -215,7 +215,7 @@ test('every call of a store has a rank, and a refusal that its method can carry'
   }
 });
 
-test('the renewal of a lease does not pass the door, and the end of one never waits', () => {
+test('the renewal of a lease does not pass admission, and the end of one never waits', () => {
   const rankOf = (payload: Uint8Array, isRead: boolean) =>
     demandOf(flotillapb.Machines.call.path, flotillapb.MachineCallRequest.create({ payload, isRead }))?.rank;
   const { Command, Query } = coordinationpb;
@@ -234,7 +234,7 @@ test("a request waits for half of its caller's time at most", () => {
 });
 
 test("an unpaced client's burst succeeds whole, although it arrives over seconds", async () => {
-  const { ask, settled, world } = doorOf(1);
+  const { ask, settled, world } = controlledStore(1);
   const [client, calls] = [{}, []] as [object, Promise<number | string>[]];
   for (let step = 0; step < 30; step += 1) {
     calls.push(...times(300, () => ask(client, { isUnpaced: true })));
@@ -247,7 +247,7 @@ test.each([
   { name: 'waits for its whole patience', perStep: 300, lastingFromStep: 130 },
   { name: 'piles up', perStep: 1_000, lastingFromStep: 70 },
 ])("once an unpaced client's flood $name, its calls end quickly, and later bursts may wait again", async (plan) => {
-  const { ask, settled, store, world } = doorOf(1);
+  const { ask, settled, store, world } = controlledStore(1);
   const [client, late] = [{}, []] as [object, Promise<number | string>[]];
   const call = () => ask(client, { isUnpaced: true, patienceMs: 5_000 });
   for (let step = 0; step < 160; step += 1) {
@@ -263,10 +263,10 @@ test.each([
 });
 
 test('an overloaded client is turned away unread while it has more waiting than can begin in time', async () => {
-  const { ask, door, settled, world } = doorOf(1);
+  const { ask, admission, settled, world } = controlledStore(1);
   const client = {};
   const call = () => ask(client, { isUnpaced: true, patienceMs: 1_000 });
-  const isTurnedAway = () => door.visitorOf(client).isTurnedAway('write', 1);
+  const isTurnedAway = () => admission.tenantOf(client).isTurnedAway('write', 1);
   times(3_000, call);
   await world.advance(900);
   expect(isTurnedAway()).toBe(false);

@@ -15,7 +15,7 @@ const keysPerWeight = 4;
 const bytesPerWeight = 8 * 1024;
 /** No request weighs more, so that two of the heaviest can overlap at the least limit. */
 const heaviest = 64;
-/** A scan of more rows is a pass. A row of a shorter one costs a quarter of a key that is asked for by name. */
+/** A scan of more rows is bulk work. A row of a shorter one costs a quarter of a key that is asked for by name. */
 const shortScanRows = 128;
 /** The first bytes of the coordination machine's calls that renew a lease, and that end one. */
 const leaseKeepAliveTag = (4 << 3) | 2;
@@ -28,7 +28,7 @@ export interface Placed {
 
 /** The demand of a request on so many keys and bytes. */
 export function demandFor(rank: Rank, regionId: number, keys = 0, bytes = 0): Demand {
-  const weight = rank === 'pass' ? 1 : 1 + Math.floor(keys / keysPerWeight + bytes / bytesPerWeight);
+  const weight = rank === 'bulk' ? 1 : 1 + Math.floor(keys / keysPerWeight + bytes / bytesPerWeight);
   return { rank, regionId, weight: Math.min(weight, heaviest), bytes };
 }
 
@@ -43,7 +43,7 @@ function bytesOf(pairs: readonly { readonly key: Uint8Array; readonly value: Uin
 }
 
 function ofScan(request: Placed, rows: number): Demand {
-  return demand(rows > shortScanRows ? 'pass' : 'read', request, rows / 4);
+  return demand(rows > shortScanRows ? 'bulk' : 'read', request, rows / 4);
 }
 
 function ofPrewrite(request: kvrpcpb.PrewriteRequest): Demand {
@@ -57,7 +57,7 @@ function ofBatchRead(request: kvrpcpb.BatchReadRequest): Demand {
   for (const { gets, scans } of [request, ...request.further]) {
     keys += gets.length;
     for (const { limit } of scans) {
-      if (limit > shortScanRows) return demand('pass', request);
+      if (limit > shortScanRows) return demand('bulk', request);
       keys += limit / 4;
     }
   }
@@ -85,7 +85,7 @@ const read = (request: Placed): Demand => demand('read', request);
 const write = (request: Placed): Demand => demand('write', request);
 const writeOf = (request: (Placed & kvrpcpb.WriteEntryRequest) | kvrpcpb.RawPutRequest): Demand =>
   demand('write', request, 0, request.key.length + request.value.length);
-const pass = (request: Placed): Demand => demand('pass', request);
+const bulk = (request: Placed): Demand => demand('bulk', request);
 const finishing = (request: Placed & { readonly keys?: readonly unknown[] | undefined }): Demand =>
   demand('finishing', request, request.keys?.length);
 const uncounted = (): undefined => undefined;
@@ -99,7 +99,7 @@ export const demands: ReadonlyMap<string, DemandOf> = new Map([
   rule(TinyKv.rawScan, (request) => ofScan(request, request.limit)),
   rule(TinyKv.kvScan, (request) => ofScan(request, request.limit)),
   rule(Transactions.kvReadNearby, (request) =>
-    request.count ? pass(request) : ofScan(request, request.scan?.limit ?? 0),
+    request.count ? bulk(request) : ofScan(request, request.scan?.limit ?? 0),
   ),
   rule(Machines.call, ofMachineCall),
 
@@ -119,16 +119,16 @@ export const demands: ReadonlyMap<string, DemandOf> = new Map([
   rule(Transactions.kvPessimisticRollback, finishing),
   rule(Transactions.kvValidateReads, finishing),
 
-  rule(Transactions.kvPass, pass),
-  rule(Transactions.kvVisitEntries, pass),
-  rule(Transactions.kvClearEntries, pass),
-  rule(Transactions.kvFillRows, pass),
-  rule(Transactions.kvRemoveRows, pass),
-  rule(Transactions.kvEstimateSizes, pass),
-  rule(Transactions.kvScanLocks, pass),
-  rule(Transactions.kvGc, pass),
-  rule(Commits.readCommits, pass),
-  rule(Commits.readRawChanges, pass),
+  rule(Transactions.kvPass, bulk),
+  rule(Transactions.kvVisitEntries, bulk),
+  rule(Transactions.kvClearEntries, bulk),
+  rule(Transactions.kvFillRows, bulk),
+  rule(Transactions.kvRemoveRows, bulk),
+  rule(Transactions.kvEstimateSizes, bulk),
+  rule(Transactions.kvScanLocks, bulk),
+  rule(Transactions.kvGc, bulk),
+  rule(Commits.readCommits, bulk),
+  rule(Commits.readRawChanges, bulk),
 
   ...[
     ...[Transactions.kvTxnHeartBeat, Transactions.kvWatermark, Transactions.kvReadClock, Transactions.kvSteerFeed],

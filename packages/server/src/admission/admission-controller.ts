@@ -2,39 +2,39 @@
 // calls, etcd's protocol, and the calls of a program in the store's own process.
 //
 // What keeps the cluster alive does not pass here at all: raft, timestamps, health checks, and the renewal of leases and locks. Requests that
-// finish begun work count, and never wait. New reads and writes wait when their gate is full. Passes over many rows have a gate of their own,
+// finish begun work count, and never wait. New reads and writes wait when their work queue is full. Bulk requests have a work queue of their own,
 // which lets only one through while reads or writes wait.
 import { type ClientInfo, type Runtime, unknownClient } from '@flotilla/runtime';
 import type { CallKind } from '../load/call-kinds.ts';
 import { Ledger, refusal as refusedCall } from '../load/ledger.ts';
-import { Gate, type GateFigures, type GateRule } from './gate.ts';
 import { RefusalSpell } from './refusal-spell.ts';
 import { type Demand, type Rank, type Refusal, Share, type Ticket, type Waiter } from './ticket.ts';
+import { WorkQueue, type WorkQueueRule, type WorkQueueStats } from './work-queue.ts';
 
-/** The gates of a door. */
-export type GateName = 'writes' | 'reads' | 'passes';
+/** The work queues of an admission controller, as the metrics label them. `passes` has the bulk requests. */
+export type WorkQueueName = 'writes' | 'reads' | 'passes';
 
-/** The settings of a door's gates. */
-export type DoorRules = Readonly<Record<GateName, GateRule>>;
+/** The settings of an admission controller's work queues. */
+export type AdmissionRules = Readonly<Record<WorkQueueName, WorkQueueRule>>;
 
 const waitingRoom = { mostWaiting: 200_000, mostWaitingBytes: 512 * 1024 * 1024 };
 
 /** Writes share syncs and raft's messages, so they need large batches. Reads gain little from each other, and delay every step of a write. */
-export const defaultDoorRules: DoorRules = {
+export const defaultAdmissionRules: AdmissionRules = {
   writes: { least: 128, first: 512, most: 8_192, delayMs: 30, stuckPerRegion: 128, ...waitingRoom },
   reads: { least: 32, first: 512, most: 4_096, delayMs: 5, stuckPerRegion: 128, ...waitingRoom },
   passes: { least: 1, first: 4, most: 256, delayMs: 2, stuckPerRegion: 8, ...waitingRoom },
 };
 
-/** What a door reports among the store's metrics. */
-export interface DoorFigures {
-  readonly gates: Readonly<Record<GateName, GateFigures>>;
+/** What an admission controller reports among the store's metrics. */
+export interface AdmissionControllerStats {
+  readonly workQueues: Readonly<Record<WorkQueueName, WorkQueueStats>>;
   /** The calls that clients have refused themselves, by their own reports. */
   readonly refusedByClients: number;
 }
 
-/** What the sender of a request has to do with its wait at the door. */
-export interface SenderAtDoor {
+/** What the sender of a request has to do with its wait for admission. */
+export interface WaitingSender {
   /** Stands for the client, where one caller passes on the requests of several. */
   readonly client?: object | undefined;
   /** Who that client is. */
@@ -49,7 +49,7 @@ export interface SenderAtDoor {
 
 /** A request whose sender waits for a promise. */
 export interface Errand<Answer> extends Pick<Waiter, 'patienceMs' | 'isUnpaced'> {
-  readonly sender?: SenderAtDoor | undefined;
+  readonly sender?: WaitingSender | undefined;
   /** What the ledger books. */
   readonly kind?: CallKind | undefined;
   readonly request?: unknown;
@@ -59,88 +59,88 @@ export interface Errand<Answer> extends Pick<Waiter, 'patienceMs' | 'isUnpaced'>
   readonly refused: (refusal: Refusal) => Answer;
 }
 
-type DoorRuntime = Pick<Runtime, 'clock' | 'describeClient' | 'timers'>;
+type ControllerRuntime = Pick<Runtime, 'clock' | 'describeClient' | 'timers'>;
 
-/** The door of one store. */
-export class Door {
-  readonly gates: Readonly<Record<GateName, Gate>>;
+/** The admission controller of one store. */
+export class AdmissionController {
+  readonly workQueues: Readonly<Record<WorkQueueName, WorkQueue>>;
   readonly spell: RefusalSpell;
   /** The account of all calls that have passed. */
   readonly ledger: Ledger;
   /** Says who the clients in the store's own process are. */
   readonly describeOwnClient: Runtime['describeClient'];
   #refusedByClients = 0;
-  readonly #visitors = new WeakMap<object, Visitor>();
+  readonly #tenants = new WeakMap<object, Tenant>();
 
-  constructor(runtime: DoorRuntime, rules: DoorRules = defaultDoorRules) {
+  constructor(runtime: ControllerRuntime, rules: AdmissionRules = defaultAdmissionRules) {
     this.describeOwnClient = runtime.describeClient;
     this.spell = new RefusalSpell(runtime.clock);
     this.ledger = new Ledger(runtime.clock);
     const onRefusal = (): void => this.spell.note(1);
-    const writes = new Gate(rules.writes, runtime, { onRefusal });
-    const reads = new Gate(rules.reads, runtime, { onRefusal });
+    const writes = new WorkQueue(rules.writes, runtime, { onRefusal });
+    const reads = new WorkQueue(rules.reads, runtime, { onRefusal });
     const givesWay = (): boolean => writes.isCrowded || reads.isCrowded;
-    this.gates = { writes, reads, passes: new Gate(rules.passes, runtime, { givesWay, onRefusal }) };
+    this.workQueues = { writes, reads, passes: new WorkQueue(rules.passes, runtime, { givesWay, onRefusal }) };
   }
 
-  /** The visitor for a connection, or for whatever else stands for one client. `describe` is asked at the first visit. */
-  visitorOf(client: object, describe?: () => ClientInfo | undefined): Visitor {
-    let visitor = this.#visitors.get(client);
-    if (visitor === undefined) {
-      visitor = new Visitor(this);
-      visitor.client = describe?.() ?? unknownClient;
-      this.#visitors.set(client, visitor);
+  /** The tenant for a connection, or for whatever else stands for one client. `describe` is asked at the first visit. */
+  tenantOf(client: object, describe?: () => ClientInfo | undefined): Tenant {
+    let tenant = this.#tenants.get(client);
+    if (tenant === undefined) {
+      tenant = new Tenant(this);
+      tenant.client = describe?.() ?? unknownClient;
+      this.#tenants.set(client, tenant);
     }
-    return visitor;
+    return tenant;
   }
 
-  /** A client that heeds the door keeps its excess to itself, so only its report shows the overload. */
+  /** A client that heeds the admission controller keeps its excess to itself, so only its report shows the overload. */
   noteRefusedByClient(calls: number, client = unknownClient): void {
     if (calls > 0) this.ledger.bookRefusedByClient(client, calls);
     this.#refusedByClients += calls;
     this.spell.note(calls);
   }
 
-  figures(): DoorFigures {
-    const { passes, reads, writes } = this.gates;
+  figures(): AdmissionControllerStats {
+    const { passes, reads, writes } = this.workQueues;
     return {
-      gates: { writes: writes.figures(), reads: reads.figures(), passes: passes.figures() },
+      workQueues: { writes: writes.figures(), reads: reads.figures(), passes: passes.figures() },
       refusedByClients: this.#refusedByClients,
     };
   }
 }
 
-/** One client of a door. Each gate shares its room among visitors. */
-export class Visitor {
-  readonly door: Door;
+/** One client of an admission controller. Each work queue shares its room among tenants. */
+export class Tenant {
+  readonly admission: AdmissionController;
   /** Who the client is. Invariant: its texts have passed `boundedClient`. */
   client = unknownClient;
   readonly #writes = new Share();
   readonly #reads = new Share();
-  readonly #passes = new Share();
+  readonly #bulk = new Share();
 
-  constructor(door: Door) {
-    this.door = door;
+  constructor(admission: AdmissionController) {
+    this.admission = admission;
   }
 
   /** The ticket of a request. A request that begins has to end its ticket. */
   enter(demand: Demand): Ticket {
-    const { gates } = this.door;
-    if (demand.rank === 'read') return gates.reads.enter(this.#reads, demand);
-    if (demand.rank === 'pass') return gates.passes.enter(this.#passes, demand);
-    return gates.writes.enter(this.#writes, demand);
+    const { workQueues } = this.admission;
+    if (demand.rank === 'read') return workQueues.reads.enter(this.#reads, demand);
+    if (demand.rank === 'bulk') return workQueues.passes.enter(this.#bulk, demand);
+    return workQueues.writes.enter(this.#writes, demand);
   }
 
   /** Refuses a request of an unpaced client before it is read, if that client's overload has lasted and the request would wait in vain. */
   isTurnedAway(rank: Rank, regionId: number): boolean {
-    const { reads, writes } = this.door.gates;
+    const { reads, writes } = this.admission.workQueues;
     if (rank === 'read') return reads.turnsAway(this.#reads, regionId);
     return rank === 'write' && writes.turnsAway(this.#writes, regionId);
   }
 
   /** Runs a request in its turn, which is mostly at once. */
   run<Answer>(demand: Demand, errand: Errand<Answer>): Promise<Answer> {
-    const { ledger } = this.door;
+    const { ledger } = this.admission;
     const ticket = this.enter(demand);
     // A call that has to wait is always booked.
     const calls = ticket.isIn ? ledger.draw(errand.kind) : 1;
@@ -166,7 +166,7 @@ export class Visitor {
   /** Books a call of this client that has ended, as `Ledger.book` does. */
   book(kind: CallKind | undefined, request: unknown, answer: unknown, startMs: number, waitedMs = 0, calls = 1): void {
     if (kind !== undefined && calls > 0)
-      this.door.ledger.book(this.client, kind, request, answer, startMs, waitedMs, calls);
+      this.admission.ledger.book(this.client, kind, request, answer, startMs, waitedMs, calls);
   }
 
   bookRefusal(kind: CallKind | undefined, request: unknown): void {
@@ -195,21 +195,25 @@ export class Visitor {
   }
 }
 
-/** Whether a client is told of a request's wait. A pass waits long by design, and must not slow down its client's other calls. */
+/** Whether a client is told of a request's wait. A bulk request waits long by design, and must not slow down its client's other calls. */
 export function slowsClientDown({ rank }: Demand): boolean {
-  return rank !== 'pass';
+  return rank !== 'bulk';
 }
 
-const doors = new WeakMap<object, Door>();
+const controllers = new WeakMap<object, AdmissionController>();
 
-/** The door of a store, which is made when it is first asked for. `rules` count only then. */
-export function openDoor(store: object, runtime: DoorRuntime, rules?: DoorRules): Door {
-  const door = doors.get(store) ?? new Door(runtime, rules);
-  doors.set(store, door);
-  return door;
+/** The admission controller of a store, which is made when it is first asked for. `rules` count only then. */
+export function openAdmissionController(
+  store: object,
+  runtime: ControllerRuntime,
+  rules?: AdmissionRules,
+): AdmissionController {
+  const admission = controllers.get(store) ?? new AdmissionController(runtime, rules);
+  controllers.set(store, admission);
+  return admission;
 }
 
-/** The door of a store, if one has been opened. */
-export function doorOf(store: object): Door | undefined {
-  return doors.get(store);
+/** The admission controller of a store, if one has been opened. */
+export function admissionControllerOf(store: object): AdmissionController | undefined {
+  return controllers.get(store);
 }

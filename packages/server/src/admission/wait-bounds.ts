@@ -1,4 +1,4 @@
-// How long a request may wait at a gate. Flotilla's clients keep their bursts to themselves, so their requests wait here only briefly. The
+// How long a request may wait in a work queue. Flotilla's clients keep their bursts to themselves, so their requests wait here only briefly. The
 // bursts of a client of etcd's protocol lie here whole. They may wait until they have proved to be lasting overload, and from then on that
 // client's requests wait only briefly too.
 import type { Lane, Share, Waiter } from './ticket.ts';
@@ -15,7 +15,7 @@ const overloadedWaitMs = 500;
 const calmMs = 1_000;
 /** Requests begin in batches, so a shorter time does not tell their rate. */
 const leastSampleMs = 100;
-/** Half of the streams of a connection. At that limit further calls wait in the client, where the gate does not see their age. */
+/** Half of the streams of a connection. At that limit further calls wait in the client, where the work queue does not see their age. */
 const pileSize = 8_192;
 
 /** The bounds of one request's wait. */

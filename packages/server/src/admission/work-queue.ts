@@ -13,8 +13,8 @@ import { Round } from './round.ts';
 import { type Demand, type RefusalCause, type Share, Ticket, type TicketIssuer, type Waiter } from './ticket.ts';
 import { backlogMs, noteRefusal, waitBoundsOf, wouldWaitInVain } from './wait-bounds.ts';
 
-/** The settings of a `Gate`. */
-export interface GateRule extends LimitBounds {
+/** The settings of a `WorkQueue`. */
+export interface WorkQueueRule extends LimitBounds {
   /** The limit at the start. */
   readonly first: number;
   /** A region takes no more requests while this weight of its requests is stuck. */
@@ -24,16 +24,16 @@ export interface GateRule extends LimitBounds {
   readonly mostWaitingBytes: number;
 }
 
-/** What a gate has to do with the rest of its door. */
-export interface GateHooks {
+/** What a work queue has to do with the rest of its admission controller. */
+export interface WorkQueueHooks {
   /** Whether other work goes first now, so that only the least limit holds. */
   readonly givesWay?: () => boolean;
   /** Hears of each request that is refused while its caller still waits. */
   readonly onRefusal?: () => void;
 }
 
-/** What a gate reports among the store's metrics. */
-export interface GateFigures {
+/** What a work queue reports among the store's metrics. */
+export interface WorkQueueStats {
   /** The weight that may be under way, and the weight that is. */
   readonly limit: number;
   readonly working: number;
@@ -63,10 +63,10 @@ const mostStuckRegions = 128;
  * - The requests of one client to one region begin in their order, except for those that never wait.
  * - While a request waits, a tick is due, and its deadline is armed.
  */
-export class Gate implements TicketIssuer {
-  readonly #rule: GateRule;
+export class WorkQueue implements TicketIssuer {
+  readonly #rule: WorkQueueRule;
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
-  readonly #hooks: GateHooks;
+  readonly #hooks: WorkQueueHooks;
   readonly #limit: DelayLimit;
   /** Of the requests that had to wait, since only those tell whether the limit is right. */
   readonly #round = new Round();
@@ -88,7 +88,7 @@ export class Gate implements TicketIssuer {
   #waitedMs = 0;
   readonly #refused = { backlog: 0, deadline: 0, memory: 0, gone: 0 };
 
-  constructor(rule: GateRule, runtime: Pick<Runtime, 'clock' | 'timers'>, hooks: GateHooks = {}) {
+  constructor(rule: WorkQueueRule, runtime: Pick<Runtime, 'clock' | 'timers'>, hooks: WorkQueueHooks = {}) {
     this.#rule = rule;
     this.#runtime = runtime;
     this.#hooks = hooks;
@@ -121,7 +121,7 @@ export class Gate implements TicketIssuer {
     return ticket;
   }
 
-  /** See `Visitor.isTurnedAway`. */
+  /** See `Tenant.isTurnedAway`. */
   turnsAway(share: Share, regionId: number): boolean {
     const lane = share.lanes.get(regionId);
     if (lane === undefined) return false;
@@ -179,7 +179,7 @@ export class Gate implements TicketIssuer {
     this.#endTurnSoon();
   }
 
-  figures(): GateFigures {
+  figures(): WorkQueueStats {
     return {
       limit: Math.ceil(this.#limit.value),
       working: this.#workingWeight,

@@ -2,7 +2,7 @@ import { Line, type Link } from '@flotilla/runtime';
 import type { Lane, Share, Ticket } from './ticket.ts';
 
 /**
- * The requests that wait at one gate. Clients take turns, and so do the regions of one client.
+ * The requests that wait in one work queue. Clients take turns, and so do the regions of one client.
  *
  * Invariants: a lane exists only while it has tickets; it is either open or closed with its region; a share is listed exactly while it has
  * an open lane.

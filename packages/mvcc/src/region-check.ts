@@ -1,6 +1,6 @@
-// The one door into a region. A request names a region and keys, and nothing before the store compares the two. A view reads any key
+// The check of every request against its region. A request names a region and keys, and nothing before the store compares the two. A view reads any key
 // of the store's database, and latches and the max read timestamp belong to the whole store. So every call passes
-// `enterRegion` before it latches, decides or remembers anything.
+// `checkRegion` before it latches, decides or remembers anything.
 //
 // Once is enough for a call: each later view is for the same epoch, and so for the same range.
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
@@ -22,7 +22,7 @@ const noReplicaViews = errorpb.Error.create({
 });
 
 /** A view of the region, if this store leads it, the context has its epoch, and the region has what the request names. Changes nothing. */
-export function enterRegion(
+export function checkRegion(
   storage: RegionStorage,
   context: kvrpcpb.Context,
   named: NamedKeys,
@@ -30,8 +30,8 @@ export function enterRegion(
   return withKeys(storage.view(context), named);
 }
 
-/** As `enterRegion`, for a replica that need not lead. */
-export function enterReplica(
+/** As `checkRegion`, for a replica that need not lead. */
+export function checkReplica(
   storage: RegionStorage,
   context: kvrpcpb.Context,
   named: NamedKeys,

@@ -1,10 +1,10 @@
 import { Line, type Link, type QueuedDeadline } from '@flotilla/runtime';
 
 /**
- * The kinds of work that the door counts, in their order. `finishing` ends what was begun, and never waits. A `pass` reads or changes many
+ * The kinds of work that the admission controller counts, in their order. `finishing` ends what was begun, and never waits. `bulk` work reads or changes many
  * rows of a region.
  */
-export type Rank = 'finishing' | 'write' | 'read' | 'pass';
+export type Rank = 'finishing' | 'write' | 'read' | 'bulk';
 
 /** What a request asks of a store. */
 export interface Demand {
@@ -16,10 +16,10 @@ export interface Demand {
   readonly bytes: number;
 }
 
-/** Why the door has turned a request away. Nothing of the request was done. */
+/** Why the admission controller has turned a request away. Nothing of the request was done. */
 export type RefusalCause = 'backlog' | 'deadline' | 'memory' | 'gone';
 
-/** The door's answer to a request that does not begin. */
+/** The admission controller's answer to a request that does not begin. */
 export interface Refusal {
   readonly cause: RefusalCause;
   readonly retryAfterMs: number;
@@ -45,7 +45,7 @@ export interface Waiter {
  */
 export type TicketState = 'outside' | 'working' | 'stuck' | 'aside' | 'ended';
 
-/** What one client has at one gate. */
+/** What one client has in one work queue. */
 export class Share {
   /** The weight of its requests that are working or stuck. */
   underWay = 0;
@@ -79,7 +79,7 @@ export interface TicketIssuer {
   leave(ticket: Ticket, state: 'aside' | 'ended'): void;
 }
 
-/** One request, from its arrival to its answer. The fields that can change belong to its gate. */
+/** One request, from its arrival to its answer. The fields that can change belong to its work queue. */
 export class Ticket {
   readonly demand: Demand;
   readonly share: Share;

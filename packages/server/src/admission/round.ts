@@ -1,4 +1,4 @@
-/** Measures how long a gate's requests take, from their beginning to the end of the turn in which they are answered. */
+/** Measures how long a work queue's requests take, from their beginning to the end of the turn in which they are answered. */
 export class Round {
   #startMs = Number.NEGATIVE_INFINITY;
   /** The requests that have ended in this turn: their weight, and their starts times their weights. */
