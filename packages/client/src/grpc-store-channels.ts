@@ -158,7 +158,7 @@ export class GrpcStoreChannels implements StoreChannels {
   }
 
   #isSilent({ connection }: Channel): boolean {
-    return this.#runtime.links?.wayTo(connection.address).type === 'none';
+    return this.#runtime.links?.routeTo(connection.address).type === 'none';
   }
 
   async #find(storeId: number, signal: AbortSignal): Promise<Channel> {

@@ -1,5 +1,5 @@
 import { flotillapb, type MethodDefinition, type metapb } from '@flotilla/protocol';
-import { askByAnyWay } from '@flotilla/rpc/client';
+import { askByAnyRoute } from '@flotilla/rpc/client';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
 import { refusedError } from './call-failure.ts';
 import { DeniedError, UnavailableError } from './client-error.ts';
@@ -43,7 +43,7 @@ export async function askStores<Request, Response>(
     const stores = await schedulerClient.getAllStores(signal);
     return await Promise.all(
       stores.map(async (store): Promise<StoreAnswer<Response>> => {
-        const outcome = await askByAnyWay(
+        const outcome = await askByAnyRoute(
           {
             address: store.address,
             ask: () => channels.attempt(store.id, method, request, signal, config.attemptTimeoutMs),

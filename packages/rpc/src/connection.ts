@@ -7,7 +7,7 @@
 // - One connection for single calls, and one of gRPC, is being made at a time. A caller that gives up does not end the attempt: a busy server
 //   takes few connections in a second, and a new one would queue behind the first.
 import { type CodedMethod, encodeFrame, wholeCallOpening } from '@flotilla/protocol';
-import { Deadline, poll, type Runtime, retryPolicies, untilAborted, type Way } from '@flotilla/runtime';
+import { Deadline, poll, type Route, type Runtime, retryPolicies, untilAborted } from '@flotilla/runtime';
 import { tokenHeader } from '@flotilla/security';
 import type { CallLimits, CallOutcome, OpenStream, StreamEvents } from './call-outcome.ts';
 import { CallChannel } from './frame/call-channel.ts';
@@ -47,7 +47,7 @@ export interface ConnectionCallOptions extends CallLimits {
 /** A stream of batches, whose reader never makes the server wait. */
 export type BatchStream<Request> = Omit<OpenStream<Request>, 'pause' | 'resume'>;
 
-/** The longest that a failed connection waits for its link to find another way. */
+/** The longest that a failed connection waits for its link to find another route. */
 const examinationMs = 1_000;
 
 /** Calls and streams to one server of the cluster. Connections are made when they are needed, and again after a loss. */
@@ -68,8 +68,8 @@ export class Connection {
     this.#options = options;
     this.#login = options.runtime.certificates?.place.login;
     this.#unfollow = options.runtime.links?.follow(options.address, () => {
-      // Without another way, the link cuts the connections, and their callers see a loss.
-      if (this.#way?.type !== 'none') for (const each of [...this.#open]) each.retire();
+      // Without another route, the link cuts the connections, and their callers see a loss.
+      if (this.#route?.type !== 'none') for (const each of [...this.#open]) each.retire();
     });
   }
 
@@ -82,15 +82,15 @@ export class Connection {
     return this.#calls.standing instanceof CallChannel;
   }
 
-  /** Sends a call at most once, by another way if it could not leave by the present one. Never rejects. */
+  /** Sends a call at most once, by another route if it could not leave by the present one. Never rejects. */
   call<Request, Response>(
     method: CalledMethod<Request, Response>,
     request: Request,
     options: ConnectionCallOptions,
   ): Promise<CallOutcome<Response>> {
     const sure = this.#options.runtime.links?.whenSure?.(this.address);
-    // Asking for the way keeps the link watched.
-    const carrier = sure === undefined && this.#way?.type !== 'none' ? this.#calls.standing : undefined;
+    // Asking for the route keeps the link watched.
+    const carrier = sure === undefined && this.#route?.type !== 'none' ? this.#calls.standing : undefined;
     return carrier?.call(method, request, options) ?? this.#connectAndCall(method, request, options, sure);
   }
 
@@ -143,8 +143,8 @@ export class Connection {
     for (const each of [...this.#open]) each.close();
   }
 
-  get #way(): Way | undefined {
-    return this.#options.runtime.links?.wayTo(this.address);
+  get #route(): Route | undefined {
+    return this.#options.runtime.links?.routeTo(this.address);
   }
 
   async #framesOrGrpc<Framed>(openFramed: () => Promise<Framed | undefined>): Promise<Framed | GrpcClient> {
@@ -177,7 +177,7 @@ export class Connection {
     }
   }
 
-  /** Resolves with an open connection, made by another way if the present one fails. */
+  /** Resolves with an open connection, made by another route if the present one fails. */
   async #reach<Carrier extends Standing>(carriers: Redialled<Carrier>, deadline: Deadline): Promise<Carrier> {
     const { connectTimeoutMs, isPatient = false, runtime } = this.#options;
     const timeoutMs = isPatient ? undefined : connectTimeoutMs;
@@ -186,24 +186,24 @@ export class Connection {
       using patience = new Deadline(runtime, { signal: deadline.signal, timeoutMs }, { timeout });
       return await untilAborted(carriers.get(), patience.signal);
     };
-    const way = this.#way;
+    const route = this.#route;
     try {
       return await connect();
     } catch (error) {
-      if (!(await this.#findsOtherWay(way, deadline.signal))) throw error;
+      if (!(await this.#findsOtherRoute(route, deadline.signal))) throw error;
       return await connect();
     }
   }
 
-  async #findsOtherWay(failed: Way | undefined, signal: AbortSignal): Promise<boolean> {
+  async #findsOtherRoute(failed: Route | undefined, signal: AbortSignal): Promise<boolean> {
     const { runtime } = this.#options;
     const { signal: ending } = this.#ending;
     if (runtime.links === undefined || ending.aborted || signal.aborted) return false;
-    if (this.#way === failed) {
+    if (this.#route === failed) {
       using deadline = new Deadline(runtime, { signal, timeoutMs: examinationMs, others: [ending] });
       await untilAborted(runtime.links.examine(this.address), deadline.signal).catch(() => {});
     }
-    return !ending.aborted && this.#way !== failed && this.#way?.type !== 'none';
+    return !ending.aborted && this.#route !== failed && this.#route?.type !== 'none';
   }
 
   get #linked(): LinkedOptions {

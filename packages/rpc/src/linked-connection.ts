@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { Deadline, directWay, isBuiltInError, type Runtime, untilAborted } from '@flotilla/runtime';
+import { Deadline, directRoute, isBuiltInError, type Runtime, untilAborted } from '@flotilla/runtime';
 import { dial, handshakeMs, onRetired } from '@flotilla/security';
 
 /** An address, and how long to wait for it. */
@@ -26,7 +26,7 @@ export interface Handshake<Made> {
 }
 
 /**
- * Connects by the way that the address's link has now, encrypted where there are certificates, and hands the connection to that link.
+ * Connects by the route that the address's link has now, encrypted where there are certificates, and hands the connection to that link.
  *
  * @throws when nobody can be reached in time, the handshake fails, or the signal aborts.
  */
@@ -34,13 +34,13 @@ export async function openLinked<Made>(options: LinkedOptions, handshake: Handsh
   const { address, connectTimeoutMs, runtime, signal } = options;
   const { handshakeTimeoutMs = Math.max(connectTimeoutMs, Math.min(handshakeMs, 10 * connectTimeoutMs)) } = options;
   signal.throwIfAborted();
-  const way = runtime.links?.wayTo(address) ?? directWay;
-  if (way.type === 'none') throw new Error(`${address} does not answer`);
+  const route = runtime.links?.routeTo(address) ?? directRoute;
+  if (route.type === 'none') throw new Error(`${address} does not answer`);
   const timeout = (): Error => new Error('the server did not answer');
   using deadline = new Deadline(runtime, { signal, timeoutMs: handshakeTimeoutMs }, { timeout });
   const { connected, transport } = dial(
     address,
-    way.type === 'relayed' ? way.via : undefined,
+    route.type === 'relayed' ? route.via : undefined,
     runtime,
     handshake.protocols,
   );
@@ -49,17 +49,17 @@ export async function openLinked<Made>(options: LinkedOptions, handshake: Handsh
     onMade = resolve;
   });
   const ask = async (): Promise<boolean> => (await whenMade)();
-  runtime.links?.track(address, way, transport, ask);
+  runtime.links?.track(address, route, transport, ask);
   const timer = runtime.timers.after(connectTimeoutMs, () => transport.connecting && deadline.end(timeout()));
   try {
     const socket = await untilAborted(
       connected.catch((cause: Error) => refuse(address, cause)),
       deadline.signal,
     );
-    if (socket !== transport) runtime.links?.track(address, way, socket, ask);
+    if (socket !== transport) runtime.links?.track(address, route, socket, ask);
     const made = await untilAborted(handshake.shake(socket, deadline.signal), deadline.signal);
     // A connection that its link has cut says nothing of the server's version.
-    if (socket.destroyed && (runtime.links?.wayTo(address) ?? way) !== way)
+    if (socket.destroyed && (runtime.links?.routeTo(address) ?? route) !== route)
       throw new Error(`${address} has stopped answering`);
     // The caller has the connection by the next turn.
     const tell = (): void => runtime.timers.defer(() => socket.destroyed || handshake.onRetired(made));

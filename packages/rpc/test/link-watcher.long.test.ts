@@ -1,6 +1,6 @@
 import { type LinkSocket, SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { askByAnyWay } from '../src/link/ask-by-any-way.ts';
+import { askByAnyRoute } from '../src/link/ask-by-any-route.ts';
 import { LinkWatcher } from '../src/link/link-watcher.ts';
 import type { OpenProbe, ProbeState } from '../src/link/probe.ts';
 
@@ -57,7 +57,7 @@ function start(relays: readonly string[] = [b, c]) {
     const socket = Object.assign(new Waiting(), { answerMs, questions: 0 });
     links.track(
       a,
-      links.wayTo(a),
+      links.routeTo(a),
       socket,
       () =>
         new Promise((resolve) => {
@@ -75,7 +75,7 @@ function start(relays: readonly string[] = [b, c]) {
   });
   const connect = (): Waiting => {
     const socket = new Waiting();
-    links.track(a, links.wayTo(a), socket);
+    links.track(a, links.routeTo(a), socket);
     return socket;
   };
   const stop = (): void => {
@@ -96,7 +96,7 @@ test('a cut link is relayed within a second, by a node that reaches the address'
   expect([links.down, socket.destroyed, wasToldFirst]).toEqual([[{ address: a, via: c }], true, true]);
 });
 
-test('the direct way is taken again, and relayed connections are left time for their calls', async () => {
+test('the direct route is taken again, and relayed connections are left time for their calls', async () => {
   const { connect, links, network, world } = start();
   network.silent.add(`me ${a}`);
   connect();
@@ -142,7 +142,7 @@ test('an address that nobody reaches is given up within two seconds, and used ag
   stop();
   const socket = connect();
   await world.advance(2_000);
-  expect([links.wayTo(a).type, socket.destroyed]).toEqual(['none', true]);
+  expect([links.routeTo(a).type, socket.destroyed]).toEqual(['none', true]);
   await world.advance(20_000);
   expect(network.relayedProbes).toBeLessThan(15);
   network.silent.clear();
@@ -158,7 +158,7 @@ test('a process with a single relay gives up an address that the relay no longer
   const relayed = connect();
   network.silent.add(`${b} ${a}`);
   await world.advance(2_000);
-  expect([links.wayTo(a).type, relayed.destroyed]).toEqual(['none', true]);
+  expect([links.routeTo(a).type, relayed.destroyed]).toEqual(['none', true]);
 });
 
 test('a pause of one second costs no connection, although a relay is answered too when it ends', async () => {
@@ -239,7 +239,7 @@ test('a link that nobody uses is forgotten, with its relay', async () => {
   links.follow(a, () => {
     changes += 1;
   });
-  links.wayTo(a);
+  links.routeTo(a);
   await world.advance(31_000);
   expect([links.down, changes]).toEqual([[], 2]);
 });
@@ -248,8 +248,12 @@ test('a question waits for a slow relay before it takes its address for silent',
   const { links, network, runtime, world } = start([b]);
   network.refusing.add(`me ${a}`);
   network.delayMs = 1_200;
-  const question = { address: a, ask: async () => links.wayTo(a).type, isAnswer: (way: string) => way === 'relayed' };
-  const asked = askByAnyWay(question, { ...runtime, links });
+  const question = {
+    address: a,
+    ask: async () => links.routeTo(a).type,
+    isAnswer: (route: string) => route === 'relayed',
+  };
+  const asked = askByAnyRoute(question, { ...runtime, links });
   await world.advance(5_000);
   expect(await asked).toBe('relayed');
 });
@@ -280,18 +284,18 @@ test('a server that takes one connection in a second works off its queue, while 
   const watchers = [1, 2, 3].map(
     () => new LinkWatcher({ relays: () => [b], runtime, timers: runtime.timers, openProbe }),
   );
-  const ways = () => watchers.map((links) => links.wayTo(a).type);
-  runtime.timers.every(100, ways);
+  const routes = () => watchers.map((links) => links.routeTo(a).type);
+  runtime.timers.every(100, routes);
   await world.advance(5_000);
-  expect(ways()).toEqual(['none', 'none', 'none']);
+  expect(routes()).toEqual(['none', 'none', 'none']);
   await world.advance(5_000);
-  expect(ways()).toEqual(['direct', 'direct', 'direct']);
+  expect(routes()).toEqual(['direct', 'direct', 'direct']);
   await world.advance(20_000);
   expect(queue).toEqual([]);
 });
 
 test.for(['monotonic', 'wall'] as const)(
-  'a freeze on the %s clock ends dropped connections, and keeps the way',
+  'a freeze on the %s clock ends dropped connections, and keeps the route',
   async (clock) => {
     const { connectAsked, frozenMs, links, network, world } = start();
     const dropped = connectAsked();

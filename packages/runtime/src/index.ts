@@ -44,7 +44,7 @@ export { fnv32, fnv32OfText } from './fnv-hash.ts';
 export { hostOf, isDialable, isLoopback, portOf } from './host-port.ts';
 export { LateTicks } from './late-ticks.ts';
 export { Line, type Link } from './line.ts';
-export { type AskConnection, type DownLink, directWay, type LinkSocket, type Links, type Way } from './links.ts';
+export { type AskConnection, type DownLink, directRoute, type LinkSocket, type Links, type Route } from './links.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';
 export { notLoadedError } from './not-loaded-error.ts';

@@ -1,5 +1,5 @@
 import type { CodedMethod } from '@flotilla/protocol';
-import { askByAnyWay } from '@flotilla/rpc/client';
+import { askByAnyRoute } from '@flotilla/rpc/client';
 import type { Runtime } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { type CommandContext, CommandError } from '../command-context.ts';
@@ -76,7 +76,7 @@ export class AccountsClient {
     for (const address of this.#addresses) {
       const options = { timeoutMs: this.#timeoutMs, login: this.#login };
       const ask = () => callOnce(address, this.#runtime, method, method.request.create(request), options);
-      const outcome = await askByAnyWay({ address, ask, isAnswer }, this.#runtime);
+      const outcome = await askByAnyRoute({ address, ask, isAnswer }, this.#runtime);
       if ('response' in outcome) return outcome.response;
       failure = outcome.failure;
       if (isAnswer(outcome)) break;

@@ -7,22 +7,22 @@ export const linkTiming = Object.freeze({
   /** A ping is sent when something was written and nothing was read for this long; and otherwise at the second interval. */
   unansweredMs: 200,
   pingIntervalMs: 1_000,
-  /** When a ping has waited this long, the other ways are tried. */
+  /** When a ping has waited this long, the other routes are tried. */
   doubtMs: 400,
-  /** After another way has answered, the present one has this long still: the address may only have woken from a pause. */
+  /** After another route has answered, the present one has this long still: the address may only have woken from a pause. */
   graceMs: 200,
-  /** When a ping has waited this long and no way answers, the connections are given up. */
+  /** When a ping has waited this long and no route answers, the connections are given up. */
   silenceMs: 1_400,
   /** The three times above grow by this many recent round trips, so that a busy machine is not taken for a broken link. */
   roundTrips: Object.freeze({ doubt: 2, grace: 2, silence: 6 }),
   recentRoundTrips: 10,
-  /** The longest that another way is waited for. A probe that is queued at its target has `handshakeMs`. */
+  /** The longest that another route is waited for. A probe that is queued at its target has `handshakeMs`. */
   trialMs: 5_000,
-  /** The pauses between searches for a way. Each search costs the relays a connection. */
+  /** The pauses between searches for a route. Each search costs the relays a connection. */
   search: Object.freeze({ backoffInitialMs: 300, backoffMaxMs: 4_000 }),
-  /** How often the direct way is tried while there is no way at all. Each probe that is queued at the target doubles the pause. */
+  /** How often the direct route is tried while there is no route at all. Each probe that is queued at the target doubles the pause. */
   silentRetry: Object.freeze({ backoffInitialMs: 500, backoffMaxMs: 4_000 }),
-  /** The direct way is taken again when it has answered this many pings in a row, in time. */
+  /** The direct route is taken again when it has answered this many pings in a row, in time. */
   answersToReturn: 3,
   /** The relayed connections are then left this long, for the calls that they carry. */
   lingerMs: 30_000,

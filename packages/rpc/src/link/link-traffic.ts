@@ -1,7 +1,7 @@
 import type { LinkSocket } from '@flotilla/runtime';
 import { linkTiming } from './link-timing.ts';
 
-/** The connections of one way to one address, and for how long nothing was read from them. */
+/** The connections of one route to one address, and for how long nothing was read from them. */
 export class LinkTraffic {
   /** For how long nothing was read from any connection. */
   unheardMs = 0;

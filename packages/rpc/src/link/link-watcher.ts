@@ -3,20 +3,20 @@ import {
   createElapsedClock,
   createSystemRuntime,
   type DownLink,
-  directWay,
+  directRoute,
   isDialable,
   type LinkSocket,
   type Links,
+  type Route,
   type Runtime,
   systemClock,
   type TimerHandle,
   type Timers,
-  type Way,
 } from '@flotilla/runtime';
 import { linkTiming } from './link-timing.ts';
 import { type OpenProbe, SocketProbe } from './probe.ts';
+import { viaOf } from './route-search.ts';
 import { WatchedLink } from './watched-link.ts';
-import { viaOf } from './way-search.ts';
 
 /** The dependencies of a `LinkWatcher`. */
 export interface LinkWatcherOptions {
@@ -34,7 +34,7 @@ export interface LinkWatcherOptions {
 /** The most nodes that are asked at once to relay to one address. */
 const mostRelays = 4;
 
-/** Watches the links that a process uses, and leads their connections through another node while the direct way is silent. */
+/** Watches the links that a process uses, and leads their connections through another node while the direct route is silent. */
 export class LinkWatcher implements Links {
   readonly #options: LinkWatcherOptions;
   readonly #links = new Map<string, WatchedLink>();
@@ -51,17 +51,17 @@ export class LinkWatcher implements Links {
   }
 
   get down(): readonly DownLink[] {
-    const down = [...this.#links].filter(([, { way }]) => way.type !== 'direct');
-    return down.map(([address, { way }]) => ({ address, via: viaOf(way) }));
+    const down = [...this.#links].filter(([, { route }]) => route.type !== 'direct');
+    return down.map(([address, { route }]) => ({ address, via: viaOf(route) }));
   }
 
-  wayTo(address: string): Way {
-    return this.#linkTo(address)?.use() ?? directWay;
+  routeTo(address: string): Route {
+    return this.#linkTo(address)?.use() ?? directRoute;
   }
 
-  track(address: string, way: Way, socket: LinkSocket, ask?: AskConnection): void {
+  track(address: string, route: Route, socket: LinkSocket, ask?: AskConnection): void {
     this.#noticePause();
-    this.#linkTo(address)?.track(way, socket, ask);
+    this.#linkTo(address)?.track(route, socket, ask);
   }
 
   whenSure(address: string): Promise<unknown> | undefined {
@@ -103,8 +103,8 @@ export class LinkWatcher implements Links {
       address,
       openProbe: openProbe ?? ((to, via, onChange) => new SocketProbe(to, via, runtime, onChange)),
       relays: () => this.#relaysTo(address),
-      onChange: (way) => {
-        this.#log(address, way);
+      onChange: (route) => {
+        this.#log(address, route);
         this.#tell(address);
       },
     });
@@ -125,7 +125,7 @@ export class LinkWatcher implements Links {
       link.tick();
       if (!link.isUnused) continue;
       this.#forget(address);
-      if (link.way.type !== 'direct') this.#tell(address);
+      if (link.route.type !== 'direct') this.#tell(address);
     }
   }
 
@@ -153,14 +153,14 @@ export class LinkWatcher implements Links {
     for (const listener of [...(this.#listeners.get(address) ?? [])]) listener();
   }
 
-  #log(address: string, way: Way): void {
+  #log(address: string, route: Route): void {
     const { logger } = this.#options.runtime;
-    if (way.type === 'relayed')
+    if (route.type === 'relayed')
       logger.warn('an address does not answer directly, and is reached through another node', {
         address,
-        via: way.via,
+        via: route.via,
       });
-    else if (way.type === 'none')
+    else if (route.type === 'none')
       logger.warn('an address answers neither directly nor through another node', { address });
     else logger.info('an address is connected to directly again', { address });
   }

@@ -11,12 +11,12 @@ import { emptyFrame, textFrame } from '../frame/frame.ts';
  */
 export type ProbeState = 'waiting' | 'answered' | 'foreign' | 'failed';
 
-/** Asks an address for signs of life, by one way. Opening a probe is its first ping. */
+/** Asks an address for signs of life, by one route. Opening a probe is its first ping. */
 export interface Probe {
   readonly state: ProbeState;
-  /** Whether the first node on the way has sent anything, be it a refusal to relay. */
+  /** Whether the first node on the route has sent anything, be it a refusal to relay. */
   readonly hasHeardNode: boolean;
-  /** Whether TCP is connected to the first node on the way. That takes only the node's kernel, so the node may be busy or stopped. */
+  /** Whether TCP is connected to the first node on the route. That takes only the node's kernel, so the node may be busy or stopped. */
   readonly isConnected?: boolean;
   /** Asks again; for a probe that was answered. */
   ping(): void;

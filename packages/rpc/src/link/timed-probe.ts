@@ -1,9 +1,9 @@
-import type { Way } from '@flotilla/runtime';
+import type { Route } from '@flotilla/runtime';
 import type { OpenProbe, Probe, ProbeState } from './probe.ts';
 
-/** A probe of one way, with the time that it has been in its state. */
+/** A probe of one route, with the time that it has been in its state. */
 export class TimedProbe {
-  readonly way: Way;
+  readonly route: Route;
   ageMs = 0;
   /** How long the latest answer took. */
   roundTripMs = 0;
@@ -11,9 +11,9 @@ export class TimedProbe {
   answers = 0;
   readonly #probe: Probe;
 
-  constructor(open: OpenProbe, address: string, way: Way, onChange: (probe: TimedProbe) => void) {
-    this.way = way;
-    this.#probe = open(address, way.type === 'relayed' ? way.via : undefined, () => {
+  constructor(open: OpenProbe, address: string, route: Route, onChange: (probe: TimedProbe) => void) {
+    this.route = route;
+    this.#probe = open(address, route.type === 'relayed' ? route.via : undefined, () => {
       if (this.state === 'answered') {
         this.roundTripMs = this.ageMs;
         this.answers += 1;
@@ -27,15 +27,15 @@ export class TimedProbe {
     return this.#probe.state;
   }
 
-  /** Whether this way has shown that a node other than the target is alive. */
+  /** Whether this route has shown that a node other than the target is alive. */
   get hasHeardRelay(): boolean {
-    return this.way.type === 'relayed' && this.#probe.hasHeardNode;
+    return this.route.type === 'relayed' && this.#probe.hasHeardNode;
   }
 
   /** Whether the probe has reached the target's machine directly, and waits there for its first answer. */
   get isQueued(): boolean {
     return (
-      this.way.type === 'direct' && this.state === 'waiting' && this.answers === 0 && this.#probe.isConnected === true
+      this.route.type === 'direct' && this.state === 'waiting' && this.answers === 0 && this.#probe.isConnected === true
     );
   }
 

@@ -1,11 +1,11 @@
-import { type AskConnection, backoffMs, directWay, type LinkSocket, type Way } from '@flotilla/runtime';
-import { LingeringWay } from './lingering-way.ts';
+import { type AskConnection, backoffMs, directRoute, type LinkSocket, type Route } from '@flotilla/runtime';
+import { LingeringRoute } from './lingering-route.ts';
 import { linkTiming } from './link-timing.ts';
 import { LinkTraffic } from './link-traffic.ts';
 import type { OpenProbe } from './probe.ts';
 import { RollCall } from './roll-call.ts';
+import { RouteSearch, viaOf } from './route-search.ts';
 import { TimedProbe } from './timed-probe.ts';
-import { viaOf, WaySearch } from './way-search.ts';
 
 /** The dependencies of a link. */
 export interface WatchedLinkOptions {
@@ -13,35 +13,35 @@ export interface WatchedLinkOptions {
   readonly openProbe: OpenProbe;
   /** The nodes to ask for relaying, the most promising first. */
   readonly relays: () => readonly string[];
-  /** Called when the way has changed, before the former way's connections are destroyed. */
-  readonly onChange: (way: Way) => void;
+  /** Called when the route has changed, before the former route's connections are destroyed. */
+  readonly onChange: (route: Route) => void;
 }
 
 const { tickMs, roundTrips } = linkTiming;
-const noWay: Way = Object.freeze({ type: 'none' });
+const noRoute: Route = Object.freeze({ type: 'none' });
 
 /**
- * Chooses the way to one address.
+ * Chooses the route to one address.
  *
- * Giving up a connection leaves its writes with an unknown outcome. So a link changes its way only on evidence that this helps: another way
+ * Giving up a connection leaves its writes with an unknown outcome. So a link changes its route only on evidence that this helps: another route
  * answers while the present one does not, or other nodes answer while the address has long been silent. A process that hears nobody waits.
  */
 export class WatchedLink {
   readonly #options: WatchedLinkOptions;
-  readonly #rollCall = new RollCall(() => this.#options.openProbe(this.#options.address, viaOf(this.#way), () => {}));
-  #way = directWay;
+  readonly #rollCall = new RollCall(() => this.#options.openProbe(this.#options.address, viaOf(this.#route), () => {}));
+  #route = directRoute;
   #traffic = new LinkTraffic();
-  /** The probe of the present way. */
+  /** The probe of the present route. */
   #probe: TimedProbe | undefined;
   /** Probes that have failed in a row. */
   #failures = 0;
-  /** The search for another way while the present one is in doubt, or there is none. */
-  #search: WaySearch | undefined;
-  /** The search for the direct way while a relay works. */
-  #return: WaySearch | undefined;
-  /** The trial whose answer has made a failed way be tried once more. */
+  /** The search for another route while the present one is in doubt, or there is none. */
+  #search: RouteSearch | undefined;
+  /** The search for the direct route while a relay works. */
+  #return: RouteSearch | undefined;
+  /** The trial whose answer has made a failed route be tried once more. */
   #confirmedFor: TimedProbe | undefined;
-  #lingering: LingeringWay | undefined;
+  #lingering: LingeringRoute | undefined;
   #examinations: (() => void)[] = [];
   #roundTripsMs: readonly number[] = [];
   /** The second longest of the recent round trips. The longest may span an outage, which says nothing of the machines' pace. */
@@ -52,8 +52,8 @@ export class WatchedLink {
     this.#options = options;
   }
 
-  get way(): Way {
-    return this.#way;
+  get route(): Route {
+    return this.#route;
   }
 
   get isUnused(): boolean {
@@ -62,19 +62,19 @@ export class WatchedLink {
 
   /** Whether the address answers directly, as far as is known. */
   get isSound(): boolean {
-    return this.#way.type === 'direct' && this.#search === undefined;
+    return this.#route.type === 'direct' && this.#search === undefined;
   }
 
   /** Notes that a connection is about to be made or used. */
-  use(): Way {
+  use(): Route {
     this.#unusedMs = 0;
     if (this.#traffic.isEmpty) this.#traffic.unansweredMs ??= 0;
-    return this.#way;
+    return this.#route;
   }
 
-  track(way: Way, socket: LinkSocket, ask?: AskConnection): void {
+  track(route: Route, socket: LinkSocket, ask?: AskConnection): void {
     if (ask !== undefined) this.#rollCall.add(socket, ask);
-    if (way === this.#way) this.#traffic.add(socket);
+    if (route === this.#route) this.#traffic.add(socket);
     else socket.destroy();
   }
 
@@ -82,19 +82,19 @@ export class WatchedLink {
     return this.#rollCall.end;
   }
 
-  /** The process has stood still. The probe may have been dropped with the connections, and its silence would be blamed on the way. */
+  /** The process has stood still. The probe may have been dropped with the connections, and its silence would be blamed on the route. */
   wake(): void {
     this.#rollCall.begin();
     if (this.#probe === undefined || this.#probe.answers === 0) return;
     this.#probe.close();
     this.#endSearches();
-    this.#probe = this.#open(this.#way);
+    this.#probe = this.#open(this.#route);
   }
 
   examine(): Promise<void> {
     const examined = new Promise<void>((resolve) => this.#examinations.push(resolve));
     const probe = this.#probe;
-    if (this.#way.type !== 'none' && (probe === undefined || probe.state === 'answered')) this.#ping();
+    if (this.#route.type !== 'none' && (probe === undefined || probe.state === 'answered')) this.#ping();
     this.#decide();
     return examined;
   }
@@ -107,7 +107,7 @@ export class WatchedLink {
     this.#search?.tick();
     this.#return?.tick();
     if (this.#lingering?.tick(2 * this.#doubtMs) === false) this.#endLingering();
-    if (this.#way.type !== 'none' && this.#isPingDue()) this.#ping();
+    if (this.#route.type !== 'none' && this.#isPingDue()) this.#ping();
     this.#decide();
   }
 
@@ -136,15 +136,15 @@ export class WatchedLink {
     }
   }
 
-  /** Asks the present way for a sign, unless there is no other node that could help or vouch. */
+  /** Asks the present route for a sign, unless there is no other node that could help or vouch. */
   #ping(): void {
     if (this.#probe?.state === 'answered') this.#probe.ping();
-    else if (this.#way.type === 'relayed' || this.#options.relays().length > 0) this.#probe = this.#open(this.#way);
+    else if (this.#route.type === 'relayed' || this.#options.relays().length > 0) this.#probe = this.#open(this.#route);
   }
 
-  #open(way: Way): TimedProbe {
+  #open(route: Route): TimedProbe {
     const { address, openProbe } = this.#options;
-    return new TimedProbe(openProbe, address, way, (probe) => {
+    return new TimedProbe(openProbe, address, route, (probe) => {
       if (probe === this.#probe) this.#hear(probe);
       this.#decide();
     });
@@ -165,11 +165,11 @@ export class WatchedLink {
 
   #decide(): void {
     const probe = this.#probe;
-    if (this.#way.type === 'none') this.#awaitAnyWay();
-    else if (probe !== undefined && this.#isInDoubt(probe)) this.#lookForOtherWay(probe);
-    else if (this.#way.type === 'relayed') this.#lookForDirectWay();
+    if (this.#route.type === 'none') this.#awaitAnyRoute();
+    else if (probe !== undefined && this.#isInDoubt(probe)) this.#lookForOtherRoute(probe);
+    else if (this.#route.type === 'relayed') this.#lookForDirectRoute();
     const isOpen = this.#probe?.state === 'waiting' || this.#search?.isWaiting === true;
-    if (this.#way.type === 'none' || !isOpen) this.#endExaminations();
+    if (this.#route.type === 'none' || !isOpen) this.#endExaminations();
   }
 
   get #doubtMs(): number {
@@ -187,12 +187,12 @@ export class WatchedLink {
     return !isHeard && (isLate || state === 'failed');
   }
 
-  #lookForOtherWay(probe: TimedProbe): void {
-    this.#search ??= new WaySearch((way) => this.#open(way));
+  #lookForOtherRoute(probe: TimedProbe): void {
+    this.#search ??= new RouteSearch((route) => this.#open(route));
     const search = this.#search;
     const { found } = search;
     if (found === undefined) {
-      search.tryWhenDue(() => this.#otherWays());
+      search.tryWhenDue(() => this.#otherRoutes());
       const silenceMs = linkTiming.silenceMs + roundTrips.silence * this.#slowMs;
       const isSilent = probe.state === 'waiting' && probe.ageMs >= silenceMs;
       if (isSilent && search.hasHeardRelay) this.#giveUp(probe, search);
@@ -206,26 +206,26 @@ export class WatchedLink {
     }
   }
 
-  #awaitAnyWay(): void {
-    this.#search ??= new WaySearch((way) => this.#open(way));
+  #awaitAnyRoute(): void {
+    this.#search ??= new RouteSearch((route) => this.#open(route));
     const search = this.#search;
     const { direct, found } = search;
-    if (found !== undefined && (found.way.type === 'direct' || found.ageMs >= linkTiming.graceMs)) {
+    if (found !== undefined && (found.route.type === 'direct' || found.ageMs >= linkTiming.graceMs)) {
       this.#take(found);
     } else if (direct !== undefined && direct.state !== 'waiting') {
       // Connections that are refused fail at once by themselves.
       this.#take(direct);
     } else {
       search.tryDirectWhenDue();
-      search.tryWhenDue(() => this.#otherWays().filter(({ type }) => type === 'relayed'));
+      search.tryWhenDue(() => this.#otherRoutes().filter(({ type }) => type === 'relayed'));
     }
   }
 
-  #lookForDirectWay(): void {
-    this.#return ??= new WaySearch((way) => this.#open(way));
+  #lookForDirectRoute(): void {
+    this.#return ??= new RouteSearch((route) => this.#open(route));
     const trial = this.#return.found ?? this.#return.direct;
     if (trial === undefined || trial.answers === 0 || trial.state === 'failed') {
-      this.#return.tryWhenDue(() => [directWay]);
+      this.#return.tryWhenDue(() => [directRoute]);
     } else if (trial.state !== 'answered') {
       if (trial.ageMs >= this.#doubtMs) this.#return.drop(trial);
     } else if (trial.answers >= linkTiming.answersToReturn) this.#returnBy(trial);
@@ -233,22 +233,22 @@ export class WatchedLink {
   }
 
   /** The present relay is asked anew too: it may be the only node that can vouch for the network. */
-  #otherWays(): Way[] {
-    const relayed = this.#options.relays().map((via): Way => ({ type: 'relayed', via }));
-    return this.#way.type === 'direct' ? relayed : [directWay, ...relayed];
+  #otherRoutes(): Route[] {
+    const relayed = this.#options.relays().map((via): Route => ({ type: 'relayed', via }));
+    return this.#route.type === 'direct' ? relayed : [directRoute, ...relayed];
   }
 
-  /** Goes on without a way. The probe and the trials go on too: a slow address may still answer one of them. */
-  #giveUp(probe: TimedProbe, search: WaySearch): void {
+  /** Goes on without a route. The probe and the trials go on too: a slow address may still answer one of them. */
+  #giveUp(probe: TimedProbe, search: RouteSearch): void {
     search.adopt(probe);
     this.#probe = undefined;
     this.#return?.close();
     this.#return = undefined;
-    this.#change(noWay);
+    this.#change(noRoute);
   }
 
   #returnBy(trial: TimedProbe): void {
-    const lingering = new LingeringWay(this.#traffic, this.#probe as TimedProbe);
+    const lingering = new LingeringRoute(this.#traffic, this.#probe as TimedProbe);
     this.#traffic = new LinkTraffic();
     this.#probe = undefined;
     this.#take(trial);
@@ -260,14 +260,14 @@ export class WatchedLink {
     this.#endSearches(trial);
     this.#probe = trial;
     this.#failures = Number(trial.state === 'failed');
-    this.#change(trial.way);
+    this.#change(trial.route);
   }
 
-  #change(way: Way): void {
+  #change(route: Route): void {
     const former = this.#traffic;
-    this.#way = way;
+    this.#route = route;
     this.#traffic = new LinkTraffic();
-    this.#options.onChange(way);
+    this.#options.onChange(route);
     former.cut(`${this.#options.address} has stopped answering`);
     this.#endLingering();
     this.#endExaminations();

@@ -113,7 +113,7 @@ export class GrpcChannel {
 
   #connect(): Promise<void> {
     const { address, connectTimeoutMs, runtime } = this.#options;
-    if (runtime.links?.wayTo(address).type === 'none') return Promise.reject(new Error(`${address} does not answer`));
+    if (runtime.links?.routeTo(address).type === 'none') return Promise.reject(new Error(`${address} does not answer`));
     const channel = this.client.getChannel();
     return new Promise((resolve, reject) => {
       let isOver = false;

@@ -1,5 +1,5 @@
 import type { schedulerpb } from '@flotilla/protocol';
-import { askByAnyWay } from '@flotilla/rpc/client';
+import { askByAnyRoute } from '@flotilla/rpc/client';
 import { Deadline, poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { memberAddresses } from '../member-address.ts';
 import { resolveGrpcSchedulerClientConfig } from './grpc-client-config.ts';
@@ -145,7 +145,7 @@ class MemberQuestions implements Disposable {
     return new Promise((resolve, reject) => {
       const all = addresses.map(async (address, at) => {
         const ask = () => this.#connection.askMembers(address, signal);
-        answers[at] = await askByAnyWay({ address, ask, isAnswer: Boolean, signal }, this.#runtime);
+        answers[at] = await askByAnyRoute({ address, ask, isAnswer: Boolean, signal }, this.#runtime);
         if (areEnough(answers)) resolve([...answers]);
       });
       Promise.all(all).then(() => resolve(answers), reject);

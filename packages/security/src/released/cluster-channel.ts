@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { type Certificates, directWay, type Way } from '@flotilla/runtime';
+import { type Certificates, directRoute, type Route } from '@flotilla/runtime';
 import {
   type Client,
   type ClientOptions,
@@ -30,7 +30,7 @@ export const clusterChannelOptions: ClientOptions = Object.freeze({
 const pingPath = '/flotillapb.Link/Ping';
 
 /**
- * A gRPC client for one `host:port` of the cluster: encrypted, if this process has certificates, and then with its latest ones. It keeps the way
+ * A gRPC client for one `host:port` of the cluster: encrypted, if this process has certificates, and then with its latest ones. It keeps the route
  * that the link has now, so its owner replaces it when that changes. `onConnected` hears of each TCP connection, before its handshakes.
  * `onRetirement` hears that a connection will be cut soon, because its server's certificate is no longer vouched for.
  */
@@ -42,7 +42,7 @@ export function openClient(
   onRetirement: () => void = () => {},
 ): Client {
   const { certificates, links } = connecting;
-  const way = links?.wayTo(address) ?? directWay;
+  const route = links?.routeTo(address) ?? directRoute;
   const login = certificates?.place.login;
   const plain =
     certificates === undefined
@@ -50,18 +50,23 @@ export function openClient(
       : credentials.createFromSecureContext(secureContextOf(certificates));
   const adapted = withConnectors(plain, (connector) => {
     if (certificates !== undefined) encryptAsOthers(connector, address, certificates, onRetirement);
-    leadOverWay(connector, address, way, connecting, () => client);
+    leadOverRoute(connector, address, route, connecting, () => client);
   });
   const options = {
     ...clusterChannelOptions,
     ...own,
     interceptors: [
       ...(login === undefined ? [] : [withToken(login)]),
-      ...(way.type === 'none' ? [failing(address)] : []),
+      ...(route.type === 'none' ? [failing(address)] : []),
     ],
     'grpc.default_authority': address,
   };
-  const client: Client = createGrpcClient(way.type === 'relayed' ? way.via : address, adapted, options, onConnected);
+  const client: Client = createGrpcClient(
+    route.type === 'relayed' ? route.via : address,
+    adapted,
+    options,
+    onConnected,
+  );
   return client;
 }
 
@@ -80,11 +85,11 @@ function encryptAsOthers(
   };
 }
 
-/** Has each connection relayed if the way says so, and tracked by its link. */
-function leadOverWay(
+/** Has each connection relayed if the route says so, and tracked by its link. */
+function leadOverRoute(
   connector: Connector,
   address: string,
-  way: Way,
+  route: Route,
   { certificates, links }: Connecting,
   client: () => Client,
 ): void {
@@ -93,25 +98,25 @@ function leadOverWay(
   const waitForReady = connector.waitForReady.bind(connector);
   // grpc-js cannot end a connection that is being made. To a silent address that takes minutes, in which the process cannot exit.
   connector.waitForReady = async () => {
-    if (way.type === 'direct') await links.examine(address);
-    if (way.type === 'none' || links.wayTo(address) !== way) throw new Error(`${address} does not answer`);
+    if (route.type === 'direct') await links.examine(address);
+    if (route.type === 'none' || links.routeTo(address) !== route) throw new Error(`${address} does not answer`);
     await waitForReady();
   };
   connector.connect = async (socket) => {
     const ask = (): Promise<boolean> => pingOverGrpc(client(), pingPath);
     links.track(
       address,
-      way,
+      route,
       socket.on('error', () => {}),
       ask,
     );
-    const leading = way.type === 'relayed' ? await encrypt(socket, way.via, certificates) : socket;
-    if (way.type === 'relayed') await askToRelay(leading, address);
+    const leading = route.type === 'relayed' ? await encrypt(socket, route.via, certificates) : socket;
+    if (route.type === 'relayed') await askToRelay(leading, address);
     const result = await connect(leading);
     if (result.socket !== socket)
       links.track(
         address,
-        way,
+        route,
         result.socket.on('error', () => {}),
         ask,
       );

@@ -10,7 +10,7 @@ export const livenessMutants: readonly Mutant[] = [
     id: 'never-relayed',
     description: 'no other node is asked to relay while the direct way is silent',
     profile,
-    edits: [{ module: link, find: 'search.tryWhenDue(() => this.#otherWays());', replace: '' }],
+    edits: [{ module: link, find: 'search.tryWhenDue(() => this.#otherRoutes());', replace: '' }],
   },
   {
     id: 'silent-address-awaited',
@@ -23,7 +23,9 @@ export const livenessMutants: readonly Mutant[] = [
     description:
       'the relay in use is not asked whether it is alive, so that a client with a single relay waits for a silent address',
     profile: 'scenes',
-    edits: [{ module: link, find: '.relays().map(', replace: '.relays().filter((via) => via !== this.#way.via).map(' }],
+    edits: [
+      { module: link, find: '.relays().map(', replace: '.relays().filter((via) => via !== this.#route.via).map(' },
+    ],
   },
   {
     id: 'silent-connection-kept',

@@ -1,19 +1,19 @@
 import { type LinkProbe, LinkWatcher, type OpenProbe } from '@flotilla/rpc/client';
-import type { LinkSocket, Runtime, Way } from '@flotilla/runtime';
+import type { LinkSocket, Route, Runtime } from '@flotilla/runtime';
 
 /** How often what waits in a connection is sent again. */
 export const retransmitMs = 100;
 
-/** A connection from one process to another, by the way that its link had when it was made. */
+/** A connection from one process to another, by the route that its link had when it was made. */
 export class MeshSocket implements LinkSocket {
   bytesRead = 0;
   bytesWritten = 0;
   destroyed = false;
-  readonly way: Way;
+  readonly route: Route;
   readonly #listeners = new Set<() => void>();
 
-  constructor(way: Way) {
-    this.way = way;
+  constructor(route: Route) {
+    this.route = route;
   }
 
   /** Calls `listener` when the connection is destroyed, unless the returned function was called. */
@@ -85,22 +85,22 @@ export class MeshHost {
     });
   }
 
-  /** The connection to an address; `undefined` while there is no way. `onLost` hears when a new connection is destroyed. */
+  /** The connection to an address; `undefined` while there is no route. `onLost` hears when a new connection is destroyed. */
   connect(to: string, onLost?: () => void): MeshSocket | undefined {
-    const way = this.links.wayTo(to);
+    const route = this.links.routeTo(to);
     const known = this.#sockets.get(to);
-    if (known?.way === way && !known.destroyed) return known;
-    if (way.type === 'none') return undefined;
-    const socket = new MeshSocket(way);
+    if (known?.route === route && !known.destroyed) return known;
+    if (route.type === 'none') return undefined;
+    const socket = new MeshSocket(route);
     if (onLost !== undefined) socket.onEnd(onLost);
     this.#sockets.set(to, socket);
-    this.links.track(to, way, socket);
+    this.links.track(to, route, socket);
     return socket;
   }
 
   /** Whether a connection to an address carries bytes now. */
-  carries(to: string, { way }: MeshSocket): boolean {
-    return this.#mesh.passes(this.#address, to, way.type === 'relayed' ? way.via : undefined);
+  carries(to: string, { route }: MeshSocket): boolean {
+    return this.#mesh.passes(this.#address, to, route.type === 'relayed' ? route.via : undefined);
   }
 
   #openProbe(to: string, via: string | undefined, onChange: () => void): LinkProbe {

@@ -11,9 +11,9 @@ export interface Question<Outcome> {
 
 /**
  * Asks an address whose silence would be reported as a fact. An ordinary call waits only briefly for a relay, because another server may
- * serve it. This one waits until the link has tried every way, and asks again if a relay reaches the address.
+ * serve it. This one waits until the link has tried every route, and asks again if a relay reaches the address.
  */
-export async function askByAnyWay<Outcome>(
+export async function askByAnyRoute<Outcome>(
   { address, ask, isAnswer, signal }: Question<Outcome>,
   runtime: Pick<Runtime, 'clock' | 'links' | 'timers'>,
 ): Promise<Outcome> {
@@ -22,5 +22,5 @@ export async function askByAnyWay<Outcome>(
   if (links === undefined || isAnswer(outcome)) return outcome;
   using deadline = new Deadline(runtime, { signal, timeoutMs: linkTiming.trialMs });
   await untilAborted(links.examine(address), deadline.signal).catch(() => {});
-  return links.wayTo(address).type === 'relayed' ? ask() : outcome;
+  return links.routeTo(address).type === 'relayed' ? ask() : outcome;
 }

@@ -3,7 +3,7 @@ import type { LinkTraffic } from './link-traffic.ts';
 import type { TimedProbe } from './timed-probe.ts';
 
 /** The connections through a relay that is no longer needed. They are left time for their calls, for as long as the relay still works. */
-export class LingeringWay {
+export class LingeringRoute {
   readonly #traffic: LinkTraffic;
   readonly #probe: TimedProbe;
   #leftMs = linkTiming.lingerMs;

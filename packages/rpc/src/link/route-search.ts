@@ -1,28 +1,28 @@
-import { backoffMs, directWay, type Way } from '@flotilla/runtime';
+import { backoffMs, directRoute, type Route } from '@flotilla/runtime';
 import { handshakeMs } from '@flotilla/security';
 import { linkTiming } from './link-timing.ts';
 import type { TimedProbe } from './timed-probe.ts';
 
-/** Probes of the ways that a link does not use now. They are opened in rounds, with growing pauses. */
-export class WaySearch {
-  readonly #open: (way: Way) => TimedProbe;
+/** Probes of the routes that a link does not use now. They are opened in rounds, with growing pauses. */
+export class RouteSearch {
+  readonly #open: (route: Route) => TimedProbe;
   #trials: TimedProbe[] = [];
   #rounds = 0;
   #pauseMs = 0;
 
-  constructor(open: (way: Way) => TimedProbe) {
+  constructor(open: (route: Route) => TimedProbe) {
     this.#open = open;
   }
 
-  /** A way that has answered; the direct one before others. */
+  /** A route that has answered; the direct one before others. */
   get found(): TimedProbe | undefined {
     const answered = this.#trials.filter(({ state }) => state === 'answered');
-    return answered.find(({ way }) => way.type === 'direct') ?? answered[0];
+    return answered.find(({ route }) => route.type === 'direct') ?? answered[0];
   }
 
-  /** The latest trial of the direct way. */
+  /** The latest trial of the direct route. */
   get direct(): TimedProbe | undefined {
-    return this.#trials.findLast(({ way }) => way.type === 'direct');
+    return this.#trials.findLast(({ route }) => route.type === 'direct');
   }
 
   get isWaiting(): boolean {
@@ -33,21 +33,21 @@ export class WaySearch {
     return this.#trials.some(({ hasHeardRelay }) => hasHeardRelay);
   }
 
-  /** Tries the ways, unless the pause after the last round still lasts. */
-  tryWhenDue(ways: () => readonly Way[]): void {
+  /** Tries the routes, unless the pause after the last round still lasts. */
+  tryWhenDue(routes: () => readonly Route[]): void {
     if (this.#pauseMs > 0) return;
     this.#rounds += 1;
     this.#pauseMs = backoffMs(this.#rounds, linkTiming.search);
     // A relay that has not answered yet is not asked twice.
-    const isAsked = (way: Way): boolean =>
-      this.#trials.some((trial) => trial.state === 'waiting' && viaOf(trial.way) === viaOf(way));
-    for (const way of ways()) if (way.type === 'direct' || !isAsked(way)) this.#trials.push(this.#open(way));
+    const isAsked = (route: Route): boolean =>
+      this.#trials.some((trial) => trial.state === 'waiting' && viaOf(trial.route) === viaOf(route));
+    for (const route of routes()) if (route.type === 'direct' || !isAsked(route)) this.#trials.push(this.#open(route));
   }
 
-  /** Tries the direct way, unless its latest trial is too young. */
+  /** Tries the direct route, unless its latest trial is too young. */
   tryDirectWhenDue(): void {
     const pauseMs = backoffMs(1 + this.#queued, linkTiming.silentRetry);
-    if ((this.direct?.ageMs ?? pauseMs) >= pauseMs) this.#trials.push(this.#open(directWay));
+    if ((this.direct?.ageMs ?? pauseMs) >= pauseMs) this.#trials.push(this.#open(directRoute));
   }
 
   /** Takes over a probe that is older than all trials, and so is the first that a slow address answers. */
@@ -77,7 +77,7 @@ export class WaySearch {
   }
 }
 
-/** The node that a way leads through. */
-export function viaOf(way: Way): string | undefined {
-  return way.type === 'relayed' ? way.via : undefined;
+/** The node that a route leads through. */
+export function viaOf(route: Route): string | undefined {
+  return route.type === 'relayed' ? route.via : undefined;
 }
