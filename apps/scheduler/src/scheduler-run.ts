@@ -182,7 +182,7 @@ function surveyOthers(
   { address, endpoints, runtime }: Pick<MemberParts, 'address' | 'endpoints' | 'runtime'>,
 ) {
   const closing = new AbortController();
-  const standing = () => ({ clusterId: 0, isEmpty: false, addresses: [], isSettled: false });
+  const ownState = () => ({ clusterId: 0, isEmpty: false, addresses: [], isSettled: false });
   const onGivenUp = (at: string): void => {
     runtime.logger.error(
       `flotilla recover has replaced this cluster with that of the node at ${at}; stop this scheduler`,
@@ -193,7 +193,7 @@ function surveyOthers(
       `separate runs of flotilla recover have made this cluster and that of the node at ${rival.address}; stop one of the two`,
     );
   };
-  host.beginSurvey({ address, join: endpoints, runtime, standing, onGivenUp, onRival }, closing.signal);
+  host.beginSurvey({ address, join: endpoints, runtime, ownState, onGivenUp, onRival }, closing.signal);
   return { close: async () => closing.abort() };
 }
 

@@ -90,7 +90,7 @@ export async function linkScheduler(parts: SchedulerLinkOptions): Promise<Schedu
   const closing = new AbortController();
   host.onStranger = (clusterId) => guard.stranger(clusterId, host.member);
   let link: SchedulerLink | undefined;
-  const standing = () => {
+  const ownState = () => {
     const clusterId = link?.client.clusterId ?? directory.identity.clusterId ?? 0;
     return {
       clusterId,
@@ -101,7 +101,7 @@ export async function linkScheduler(parts: SchedulerLinkOptions): Promise<Schedu
   };
   const survey = host.beginSurvey(
     {
-      ...{ address, join: addressList(config.join), runtime, standing },
+      ...{ address, join: addressList(config.join), runtime, ownState },
       onGivenUp: (at) => guard.givenUp(at),
       onRival: (rival) => guard.rival(rival),
     },
@@ -112,10 +112,10 @@ export async function linkScheduler(parts: SchedulerLinkOptions): Promise<Schedu
     closing.abort();
   });
   const awaited = () => knownEndpoints(config, members).filter((each) => each !== address);
-  const waitsFor = () => awaitedNodes(awaited(), survey, standing().isEmpty);
+  const waitsFor = () => awaitedNodes(awaited(), survey, ownState().isEmpty);
   using _wait = awaited().length === 0 ? undefined : parts.onWait?.(waitsFor);
   // Before anything is served: the cluster may have been given up, or its members may have moved.
-  if (!standing().isEmpty) await survey.round();
+  if (!ownState().isEmpty) await survey.round();
   signal.throwIfAborted();
   const own = new NodeMember(parts);
   link = await chooseLink(isMember, { ...parts, survey, own });

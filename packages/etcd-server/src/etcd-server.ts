@@ -34,7 +34,7 @@ import { createKvService } from './service/kv-service.ts';
 import { createLeaseService } from './service/lease-service.ts';
 import { createLockService } from './service/lock-service.ts';
 import { createMaintenanceService } from './service/maintenance-service.ts';
-import { MemberStanding } from './service/member-standing.ts';
+import { MemberStateReader } from './service/member-state.ts';
 import { adoptPlannedMembers } from './service/planned-members.ts';
 import { createProbePages } from './service/probe-pages.ts';
 import { createWatchService } from './service/watch-service.ts';
@@ -106,12 +106,15 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const roster = new ClusterRoster(options);
   const closing = new AbortController();
   void adoptPlannedMembers({ machine, roster, runtime, schedulerClient }, closing.signal);
-  const standing = new MemberStanding({ ...options, roster, replica: machine.replica, storeId: memberId });
-  const methods = guardMethods(createServices(context, { ...options, roster, standing }, keepsSecrets, space), guard);
+  const memberState = new MemberStateReader({ ...options, roster, replica: machine.replica, storeId: memberId });
+  const methods = guardMethods(
+    createServices(context, { ...options, roster, memberState }, keepsSecrets, space),
+    guard,
+  );
   const leaderGuard = new LeaderGuard(machine.replica, runtime);
   const meter = new CallMeter(methods);
   const grpc = new GrpcFront(methods, leaderGuard, meter, runtime);
-  const common = { access, meter, pages: createPages(context, meter, { ...options, standing }), runtime, trusted };
+  const common = { access, meter, pages: createPages(context, meter, { ...options, memberState }), runtime, trusted };
   const http = new HttpFront({ ...common, methods });
   const metrics = new HttpFront({ ...common, methods: [] });
   options.ports?.serve({
@@ -142,17 +145,17 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
 
 function createServices(
   context: ServiceContext,
-  options: EtcdServerOptions & { readonly roster: ClusterRoster; readonly standing: MemberStanding },
+  options: EtcdServerOptions & { readonly roster: ClusterRoster; readonly memberState: MemberStateReader },
   keepsSecrets: () => Promise<boolean>,
   space: SpaceGuard,
 ): ServedMethod[] {
-  const { runtime, schedulerClient, standing, store } = options;
+  const { runtime, schedulerClient, memberState, store } = options;
   const admission = openAdmissionController(store, runtime);
   const checkCapability: CapabilityCheck = (signal, wanted) => {
     return checkCapabilities(schedulerClient, store.storeId, runtime, signal, wanted);
   };
   return [
-    ...standing.holdBack(withAdmission(createKvService(context, space), admission)),
+    ...memberState.holdBack(withAdmission(createKvService(context, space), admission)),
     ...createWatchService(context, runtime, options.progressIntervalMs),
     ...withAdmission(createLeaseService(context, runtime.timers), admission),
     ...createClusterService(context, options),
@@ -161,25 +164,25 @@ function createServices(
       version: options.version ?? defaultEtcdVersion,
       space: () => measureSpace(options, context.machine),
       checkCapability,
-      isLearner: () => standing.isLearner,
+      isLearner: () => memberState.isLearner,
       findLeader: async (signal) => (await schedulerClient.getRegion(machineRange.start, signal))?.leader?.storeId,
     }),
     ...createAuthService(context, checkCapability, keepsSecrets, new Audit(runtime.logger)),
     ...createLockService(context),
     ...createElectionService(context),
-    ...createHealthService(context.machine.replica, standing),
+    ...createHealthService(context.machine.replica, memberState),
   ];
 }
 
 function createPages(
   { machine }: ServiceContext,
   meter: CallMeter,
-  options: EtcdServerOptions & { readonly standing: MemberStanding },
+  options: EtcdServerOptions & { readonly memberState: MemberStateReader },
 ): Pages {
-  const { metrics, runtime, standing, store, version = defaultEtcdVersion } = options;
+  const { metrics, runtime, memberState, store, version = defaultEtcdVersion } = options;
   const cluster = clusterVersionOf(version);
   return {
-    ...createProbePages(machine, standing, runtime, () => store.diskTrouble?.()?.hasQuickerPeers === true),
+    ...createProbePages(machine, memberState, runtime, () => store.diskTrouble?.()?.hasQuickerPeers === true),
     '/version': {
       isOpen: true,
       show: async () => ({

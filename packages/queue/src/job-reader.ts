@@ -116,7 +116,7 @@ export class JobReader<Value> {
     const contents = await edit.valuesOf(seen.map((one) => ({ id: one.id, state: stateOf(one) })));
     return seen.map((one, at) => {
       const { id } = one;
-      const { dueMs, lastError, sinceMs, state } = standingOf(
+      const { dueMs, lastError, sinceMs, state } = stateDetailsOf(
         edit,
         one,
         stateOf(one),
@@ -147,7 +147,7 @@ function checkJobRange(range: JobRange | undefined): void {
   }
 }
 
-interface Standing {
+interface StateDetails {
   readonly state: JobStateName;
   readonly sinceMs: number;
   readonly dueMs?: number;
@@ -155,7 +155,12 @@ interface Standing {
 }
 
 /** The times are calendar times. */
-function standingOf(edit: QueueEdit, seen: SeenJob, state: JobState, whereabouts: Whereabouts | undefined): Standing {
+function stateDetailsOf(
+  edit: QueueEdit,
+  seen: SeenJob,
+  state: JobState,
+  whereabouts: Whereabouts | undefined,
+): StateDetails {
   if (seen.kind === 'failed') {
     const { atMs, details, error } = seen.failure;
     return { state: 'failed', sinceMs: atMs, lastError: details ?? { name: 'Error', message: error } };

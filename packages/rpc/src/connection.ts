@@ -18,7 +18,7 @@ import { Keepalive } from './grpc/keepalive.ts';
 import { openGrpc } from './grpc/open-grpc.ts';
 import { maxReceivedBytes } from './limits.ts';
 import type { LinkedOptions } from './linked-connection.ts';
-import { Redialled, type Standing } from './redialled.ts';
+import { type OpenConnection, Redialled } from './redialled.ts';
 
 /** The address of a server, and how long to wait for it. */
 export interface ConnectionOptions {
@@ -79,7 +79,7 @@ export class Connection {
 
   /** Whether single calls have a connection of frames. */
   get usesFrames(): boolean {
-    return this.#calls.standing instanceof CallChannel;
+    return this.#calls.current instanceof CallChannel;
   }
 
   /** Sends a call at most once, by another route if it could not leave by the present one. Never rejects. */
@@ -90,7 +90,7 @@ export class Connection {
   ): Promise<CallOutcome<Response>> {
     const sure = this.#options.runtime.links?.whenSure?.(this.address);
     // Asking for the route keeps the link watched.
-    const carrier = sure === undefined && this.#route?.type !== 'none' ? this.#calls.standing : undefined;
+    const carrier = sure === undefined && this.#route?.type !== 'none' ? this.#calls.current : undefined;
     return carrier?.call(method, request, options) ?? this.#connectAndCall(method, request, options, sure);
   }
 
@@ -126,8 +126,8 @@ export class Connection {
 
   /** Gives up the connections of a server that has gone silent. The next call looks the name up again. */
   renew(): void {
-    this.#calls.standing?.end();
-    this.#grpc.standing?.end();
+    this.#calls.current?.end();
+    this.#grpc.current?.end();
   }
 
   /** Takes no more calls. Calls and streams that are under way end by themselves. */
@@ -178,7 +178,7 @@ export class Connection {
   }
 
   /** Resolves with an open connection, made by another route if the present one fails. */
-  async #reach<Carrier extends Standing>(carriers: Redialled<Carrier>, deadline: Deadline): Promise<Carrier> {
+  async #reach<Carrier extends OpenConnection>(carriers: Redialled<Carrier>, deadline: Deadline): Promise<Carrier> {
     const { connectTimeoutMs, isPatient = false, runtime } = this.#options;
     const timeoutMs = isPatient ? undefined : connectTimeoutMs;
     const timeout = (): Error => new Error(`no connection to ${this.address} within ${connectTimeoutMs} ms`);

@@ -40,7 +40,7 @@ export { MemberSchedulerClient } from './member/member-scheduler-client.ts';
 export {
   NodeSurvey,
   type NodeSurveyOptions,
-  type OwnStanding,
+  type OwnState,
   type Rival,
   type SurveyAnswer,
 } from './member/node-survey.ts';
@@ -91,4 +91,4 @@ export type {
 export type { RegionTable } from './view/region-table.ts';
 export type { RegionView } from './view/region-view.ts';
 export { expectedScore, isolationScore, isWorthIt, type Load, leaderScore, regionScore } from './view/score.ts';
-export { type Bar, barTo, type Duty } from './view/store-standing.ts';
+export { type Bar, barTo, type Duty } from './view/store-eligibility.ts';

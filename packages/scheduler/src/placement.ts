@@ -16,8 +16,8 @@ import { HotRegions } from './view/hot-regions.ts';
 import { bytesPerMiB } from './view/region-size.ts';
 import type { RegionTable } from './view/region-table.ts';
 import { SlowStores } from './view/slow-stores.ts';
+import { type EligibilityContext, isDown, may } from './view/store-eligibility.ts';
 import { StoreLocations } from './view/store-locations.ts';
-import { isDown, may, type StandingContext } from './view/store-standing.ts';
 
 /** How long splits are remembered at least. */
 const leastKeptMs = 3_600_000;
@@ -98,7 +98,7 @@ export class Placement {
       },
       mayLead: (storeId) => {
         const store = this.#figuresOf(storeId);
-        return store !== undefined && may('takeLeader', store, this.#standing());
+        return store !== undefined && may('takeLeader', store, this.#eligibilityContext());
       },
     });
     this.coordinator = new Coordinator({ runtime, view: () => this.view(), operators: this.operators, push });
@@ -111,7 +111,7 @@ export class Placement {
     const locations = this.#locationsOf(all, settings);
     const stores = new Map(all.map((store) => [store.store.id, this.#figures(store, locations)]));
     return {
-      ...this.#standing(),
+      ...this.#eligibilityContext(),
       settings: locations.settings,
       stores,
       random: runtime.random,
@@ -178,7 +178,7 @@ export class Placement {
     return heard.length > 0 && heard.every(({ store }) => this.load.baseOf(store.id) !== undefined);
   }
 
-  #standing(): StandingContext {
+  #eligibilityContext(): EligibilityContext {
     const definitions = this.coordinator.schedulers().map(({ definition }) => definition);
     const followsPace = definitions.some(({ type }) => type === 'performance-leader');
     return {

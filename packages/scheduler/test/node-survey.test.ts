@@ -1,6 +1,6 @@
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
 import { expect, test, vi } from 'vitest';
-import { NodeSurvey, type OwnStanding, type Rival } from '../src/index.ts';
+import { NodeSurvey, type OwnState, type Rival } from '../src/index.ts';
 
 const list = ['a:1', 'b:1', 'c:1'];
 const empty = { clusterId: 0, memberId: 0, isEmpty: true, givenUpClusterIds: [], addresses: [], isSettled: false };
@@ -10,13 +10,13 @@ function network() {
   const world = new SimulatedWorld(1);
   const surveys = new Map<string, NodeSurvey>();
   const delaysMs = new Map<string, number>();
-  function add(address: string, standing: Partial<OwnStanding> = {}, join = list, process = address) {
+  function add(address: string, ownState: Partial<OwnState> = {}, join = list, process = address) {
     const logger = createMemoryLogger();
     const runtime = { ...world.createRuntime(address, logger), random: world.random.fork(process) };
     const heard: { way?: unknown; givenUpBy?: string; rival?: Rival } = {};
     const survey = new NodeSurvey({
       ...{ address, join, runtime },
-      standing: () => ({ ...empty, isEmpty: standing.clusterId === undefined, ...standing }),
+      ownState: () => ({ ...empty, isEmpty: ownState.clusterId === undefined, ...ownState }),
       ask: async (other, own) => {
         if (delaysMs.has(other)) await runtime.timers.sleep(delaysMs.get(other)!);
         const card = surveys.get(other)?.answer(own);

@@ -4,7 +4,7 @@ import type { ChangeFileHeader } from '../format/file-content.ts';
 import { baseSequenceOf } from '../format/file-names.ts';
 import { lastReadable, tailLength, unlessDamaged } from '../read/last-file.ts';
 
-/** What the standing of a database depends on. */
+/** What the ownership state of a database depends on. */
 export interface ArchiveView {
   readonly url: string;
   /** Whether the target has answered that it has no file, or no such directory. */

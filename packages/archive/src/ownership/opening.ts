@@ -10,7 +10,7 @@ import type { KnownArchive } from '../archive-record.ts';
 import { BackupError, isBackupError } from '../backup-error.ts';
 import { type ArchiveView, viewArchive } from './archive-view.ts';
 import { knock, staysSilent } from './former-writer.ts';
-import { isUnused, StandingError, standingOf } from './standing.ts';
+import { isUnused, OwnershipError, ownershipStateOf } from './ownership-state.ts';
 
 /** What a directory holds. An `unusedCopy` is of an archive's latest state, and has served no call. */
 export type PlaceContent =
@@ -105,7 +105,7 @@ function stepOf(
     return new BackupError('archiveInUse', text);
   }
   const { known } = content;
-  const standing = standingOf(view, {
+  const ownership = ownershipStateOf(view, {
     clusterId: Number.NaN,
     expected: known.url === view.url ? known : undefined,
     known: known.archiveId === view.tip?.archiveId ? known : undefined,
@@ -114,10 +114,10 @@ function stepOf(
     isMoved: false,
     takeOver,
   });
-  if (standing.type === 'succeeds') return 'succeed';
-  if (standing.type === 'overtaken' || (standing.type === 'stillWritten' && restoresIfEmpty)) return 'restore';
-  const isRefused = standing.type === 'stillWritten' || standing.type === 'foreign';
-  return isRefused ? new StandingError(standing.type, view) : 'open';
+  if (ownership.type === 'succeeds') return 'succeed';
+  if (ownership.type === 'overtaken' || (ownership.type === 'stillWritten' && restoresIfEmpty)) return 'restore';
+  const isRefused = ownership.type === 'stillWritten' || ownership.type === 'foreign';
+  return isRefused ? new OwnershipError(ownership.type, view) : 'open';
 }
 
 /** `unasked` if the target takes no knock, as a full one does. The writer can make room there, and asks again. */
@@ -142,7 +142,7 @@ async function waitsOn(before: ArchiveView, endMs: number, options: OpeningOptio
 }
 
 function stillWrittenError(content: PlaceContent, view: ArchiveView, options: OpeningOptions): BackupError {
-  if (content.type === 'unusedCopy' && !options.restoresIfEmpty) return new StandingError('stillWritten', view);
+  if (content.type === 'unusedCopy' && !options.restoresIfEmpty) return new OwnershipError('stillWritten', view);
   const waited = options.restoresIfEmpty ? `, which has not closed within ${formatDuration(options.timeoutMs)}` : '';
   const text = `the archive ${view.url} is still written by another database${waited}; close that one first`;
   return new BackupError('archiveInUse', text);

@@ -5,7 +5,7 @@ import type { ChangeFileHeader } from '../format/file-content.ts';
 import { type ArchiveView, viewArchive } from '../ownership/archive-view.ts';
 import { knock, staysSilent } from '../ownership/former-writer.ts';
 import type { Opening } from '../ownership/opening.ts';
-import { endsVisibly, type Standing, StandingError, standingOf } from '../ownership/standing.ts';
+import { endsVisibly, OwnershipError, type OwnershipState, ownershipStateOf } from '../ownership/ownership-state.ts';
 import { BackupShelf } from './backup-shelf.ts';
 import type { SessionParts } from './session-parts.ts';
 
@@ -44,10 +44,10 @@ export function drawId(random: Random): string {
 }
 
 /**
- * Finds out the database's standing, and notes in the ledger from where the database goes on. `makeRoom` is called when the target takes
+ * Finds out the database's ownership state, and notes in the ledger from where the database goes on. `makeRoom` is called when the target takes
  * no knock, as a full one does, and `onWait` before the wait for a former writer's silence.
  *
- * @throws {StandingError}; {BackupError} that the target fails with; {UnavailableError} of the ledger.
+ * @throws {OwnershipError}; {BackupError} that the target fails with; {UnavailableError} of the ledger.
  */
 export async function acquireArchive(
   parts: SessionParts,
@@ -56,7 +56,7 @@ export async function acquireArchive(
 ): Promise<Ownership> {
   const { files, ledger, runtime } = parts;
   if (ledger.archiveAt(files.url)?.copyOf === 'trial')
-    throw new StandingError('trial', { url: files.url, tip: undefined });
+    throw new OwnershipError('trial', { url: files.url, tip: undefined });
   for (let hasSeenLife = false; ; hasSeenLife = true) {
     const view = await viewArchive(files, ledger.record.archives);
     const keepMs = parts.givenKeepMs ?? (await storedKeepMs(view, parts)) ?? defaultKeepMs;
@@ -65,7 +65,7 @@ export async function acquireArchive(
     if (ownership.isSuccession && view.tip?.id !== options.silentFileId) {
       // The sign of life may have been the former writer's close.
       const refusal = hasWritten(ledger.archiveAt(files.url)) ? 'deposed' : 'stillWritten';
-      if (hasSeenLife && view.tip?.isClosed !== true) throw new StandingError(refusal, view);
+      if (hasSeenLife && view.tip?.isClosed !== true) throw new OwnershipError(refusal, view);
       onWait();
       await knock(files, view).catch((error: unknown) => makeRoom(ownership).then(() => Promise.reject(error)));
       if (!(await staysSilent(files, view, runtime))) continue;
@@ -103,7 +103,7 @@ function ownershipOf(
   const own = tip && ledger.archiveOf(tip.archiveId);
   const isMoved = ledger.isMovedFrom(own?.directory);
   const { clusterId } = ledger;
-  const found = standingOf(view, {
+  const found = ownershipStateOf(view, {
     clusterId,
     expected,
     known: own,
@@ -112,25 +112,25 @@ function ownershipOf(
     isMoved,
     takeOver,
   });
-  const standing: Standing = found.type === 'vanished' && mayBeginAnew ? { type: 'begins' } : found;
-  if (standing.type === 'begins') {
+  const ownership: OwnershipState = found.type === 'vanished' && mayBeginAnew ? { type: 'begins' } : found;
+  if (ownership.type === 'begins') {
     const known = { archiveId: drawId(runtime.random), url, sequence: 0, fileId: '', nextIds: [] };
     return { known, tip, note: beginningNote(url, ledger.record.archives), isSuccession: false };
   }
-  if (!('known' in standing)) throw new StandingError(standing.type, view, expected);
-  if (standing.type === 'writes' || tip === undefined) {
+  if (!('known' in ownership)) throw new OwnershipError(ownership.type, view, expected);
+  if (ownership.type === 'writes' || tip === undefined) {
     const note = view.isEmpty ? beginningNote(url, ledger.record.archives) : undefined;
-    return { known: standing.known, tip, note, isSuccession: false };
+    return { known: ownership.known, tip, note, isSuccession: false };
   }
   // A former writer that has closed may be opened again, unless it belongs to a deploy without a lasting disk.
-  const isInDoubt = standing.type === 'takesOver' || tip.answersKnocks !== 'always';
-  const isOfDirectory = standing.type === 'succeeds' && tip.clusterId === clusterId;
-  const leavesWrites = standing.type === 'takesOver' || own?.copyOf === 'moment';
+  const isInDoubt = ownership.type === 'takesOver' || tip.answersKnocks !== 'always';
+  const isOfDirectory = ownership.type === 'succeeds' && tip.clusterId === clusterId;
+  const leavesWrites = ownership.type === 'takesOver' || own?.copyOf === 'moment';
   return {
-    known: { ...standing.known, takenWithKeepMs: isInDoubt ? keepMs : undefined },
+    known: { ...ownership.known, takenWithKeepMs: isInDoubt ? keepMs : undefined },
     tip,
     note: isOfDirectory ? movedNote(url) : own && takeoverNote(view, tip, leavesWrites),
-    isSuccession: standing.type === 'succeeds',
+    isSuccession: ownership.type === 'succeeds',
   };
 }
 

@@ -1,7 +1,7 @@
 import { flotillapb } from '@flotilla/protocol';
 import { formatTime, type Runtime } from '@flotilla/runtime';
 import { isBackupError } from '../backup-error.ts';
-import { isDeposed, StandingError } from '../ownership/standing.ts';
+import { isDeposed, OwnershipError } from '../ownership/ownership-state.ts';
 import type { Failure, Progress } from './progress.ts';
 
 /** `behind` means that writes do not reach the archive. A `note` tells anything else that the operator has to know. */
@@ -27,7 +27,7 @@ const warnOfFailureMs = 3_000;
 export function troubleOf(failure: Failure | undefined): flotillapb.ArchiveTrouble {
   if (failure === undefined) return NoTrouble;
   const { error, task } = failure;
-  if (error instanceof StandingError && error.refusal !== 'vanished') return NotTheWriter;
+  if (error instanceof OwnershipError && error.refusal !== 'vanished') return NotTheWriter;
   if (task === 'retention') return RetentionFails;
   return error.name === 'BackupError' ? TargetFails : DatabaseFails;
 }

@@ -16,7 +16,7 @@ import { type ArchiveLimits, defaultArchiveLimits } from '../archive-limits.ts';
 import { hasWritten } from '../archive-record.ts';
 import { type ArchiveSettings, defaultIntervalMs, type Environment } from '../archive-settings.ts';
 import { BackupError, isBackupError } from '../backup-error.ts';
-import { isDeposed, StandingError } from '../ownership/standing.ts';
+import { isDeposed, OwnershipError } from '../ownership/ownership-state.ts';
 import type { AcquireOptions } from './archive-ownership.ts';
 import { ArchiveSession } from './archive-session.ts';
 import { ArchiveWarnings, troubleOf, type Warn } from './archive-warnings.ts';
@@ -383,8 +383,8 @@ export class ArchiveWriter {
     return clock.wallMs() - (clock.monotonicMs() - this.#safeAtMs);
   }
 
-  get #refusal(): StandingError['refusal'] | undefined {
-    return this.#targetFailure instanceof StandingError ? this.#targetFailure.refusal : undefined;
+  get #refusal(): OwnershipError['refusal'] | undefined {
+    return this.#targetFailure instanceof OwnershipError ? this.#targetFailure.refusal : undefined;
   }
 
   /** Whether the target refuses a file although it has a database's history. It may take the file once old ones have gone. */

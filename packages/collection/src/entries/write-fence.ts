@@ -15,7 +15,7 @@ interface Scope {
 const scopes = new AsyncLocalStorage<readonly Scope[]>();
 const none: readonly Fence[] = [];
 /** The scopes of this process that are not lifted. */
-let standing = 0;
+let activeFences = 0;
 
 /**
  * Runs `work` behind a fence. The fence is lifted when `work` resolves, so that what it has started, such as a worker, goes on. It stays
@@ -27,17 +27,17 @@ export async function withWriteFence(client: Client, fence: Fence, work: () => u
     fence: { key: fence.key, raise: (stored) => (scope.isLifted ? undefined : fence.raise(stored)) },
     isLifted: false,
   };
-  standing += 1;
+  activeFences += 1;
   await scopes.run([...(scopes.getStore() ?? []), scope], work);
   scope.isLifted = true;
-  standing -= 1;
+  activeFences -= 1;
   // Before Node 24, a storage that is in use slows every promise of the process.
-  if (standing === 0) scopes.disable();
+  if (activeFences === 0) scopes.disable();
 }
 
 /** The fences for what the running code writes through a client. */
 export function writeFencesOf({ timestamps }: Client): readonly Fence[] {
-  const current = standing === 0 ? undefined : scopes.getStore();
+  const current = activeFences === 0 ? undefined : scopes.getStore();
   return (
     current?.filter(({ client, isLifted }) => client === timestamps && !isLifted).map(({ fence }) => fence) ?? none
   );
@@ -45,5 +45,5 @@ export function writeFencesOf({ timestamps }: Client): readonly Fence[] {
 
 /** Whether the running code is behind a fence of any client, so that its writes must not share a transaction with those of other callers. */
 export function isBehindFence(): boolean {
-  return standing > 0 && scopes.getStore()?.some(({ isLifted }) => !isLifted) === true;
+  return activeFences > 0 && scopes.getStore()?.some(({ isLifted }) => !isLifted) === true;
 }

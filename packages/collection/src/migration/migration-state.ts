@@ -87,27 +87,27 @@ export function nextStep(state: MigrationState, program: Program): number | unde
   const barrier = done.findLast(isInTheWay);
   if (barrier !== undefined || (begun !== undefined && isInTheWay(begun.step))) {
     const own = last === 0 ? 'has no steps' : `ends with step ${last}`;
-    const data = barrier === undefined ? standing(state) + wayBack(state, name) : standing({ done: [barrier] });
+    const data = barrier === undefined ? stateText(state) + wayBack(state, name) : stateText({ done: [barrier] });
     throw new TransactionError('outdated', `migrate: this program is older than the data: it ${own}, and ${data}`);
   }
   if (startsAfter > (done.at(-1) ?? 0)) {
     throw invalid(
-      `migrate: this program starts after step ${startsAfter}, but ${standing(state)}; first run a release that has the removed steps`,
+      `migrate: this program starts after step ${startsAfter}, but ${stateText(state)}; first run a release that has the removed steps`,
     );
   }
   const next = steps.find((step) => !done.includes(step));
   if (next !== undefined && next < reached) {
     throw invalid(
-      `migrate: step ${next} has never run, but ${standing(state)}; give a new step a higher number than all others`,
+      `migrate: step ${next} has never run, but ${stateText(state)}; give a new step a higher number than all others`,
     );
   }
   if (begun !== undefined && begun.step <= last && next !== begun.step) {
-    throw invalid(`migrate: this program has no step ${reached}, but ${standing(state)}${wayBack(state, name)}`);
+    throw invalid(`migrate: this program has no step ${reached}, but ${stateText(state)}${wayBack(state, name)}`);
   }
   // Numbers may have gaps, so only `startsAfter` can tell whether the first step needs removed ones.
   if (program.startsAfter === undefined && next !== undefined && next === steps[0] && next > (done.at(-1) ?? 0) + 1) {
     throw invalid(
-      `migrate: the first step is ${next}, and ${standing({ done })}, so this database may lack the work of removed steps; ` +
+      `migrate: the first step is ${next}, and ${stateText({ done })}, so this database may lack the work of removed steps; ` +
         'give the option startsAfter: the last removed step, or 0 if the first step needs none',
     );
   }
@@ -115,7 +115,7 @@ export function nextStep(state: MigrationState, program: Program): number | unde
 }
 
 /** Says how far the data have come. */
-export function standing({ begun, done }: MigrationState): string {
+export function stateText({ begun, done }: MigrationState): string {
   if (begun?.lease !== undefined) return `step ${begun.step} has begun on the data`;
   if (begun !== undefined) return `step ${begun.step} has failed`;
   return `the data have been through ${done.length === 0 ? 'no step' : `step ${done.at(-1)}`}`;

@@ -1,7 +1,7 @@
 import { TransactionError } from '@flotilla/txn-client';
 import { type CollectionCallOptions, invalid, shown } from '../call-options.ts';
 import type { CollectionFactory } from '../collection-calls.ts';
-import { collectionPrefix, defaultName, standing, stateOf, stateWith } from './migration-state.ts';
+import { collectionPrefix, defaultName, stateOf, stateText, stateWith } from './migration-state.ts';
 
 /** The options of `takeBackStep`. */
 export interface TakeBackOptions extends CollectionCallOptions {
@@ -25,7 +25,7 @@ export async function takeBackStep(
   const entry = await records.getEntry('state', { signal, timeoutMs });
   const state = stateOf(records.name, entry?.value);
   if (entry === undefined || state.begun?.step !== step) {
-    const cause = entry === undefined ? `no migration with the name ${shown(name)} has run` : standing(state);
+    const cause = entry === undefined ? `no migration with the name ${shown(name)} has run` : stateText(state);
     throw invalid(`only an unfinished step can be taken back, and step ${step} is none: ${cause}`);
   }
   if (state.begun.lease !== undefined && !force)

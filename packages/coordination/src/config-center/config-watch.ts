@@ -47,7 +47,7 @@ export class BackendConfigWatch<Item> extends ClosableIterator<Item> {
   readonly #end = new AbortController();
   readonly #unlink: () => void;
   readonly #changes: AsyncGenerator<Item, void>;
-  readonly #standing: Promise<Beginning<Item>>;
+  readonly #beginning: Promise<Beginning<Item>>;
 
   constructor(
     context: ConfigWatchContext<Item>,
@@ -58,14 +58,14 @@ export class BackendConfigWatch<Item> extends ClosableIterator<Item> {
     this.#context = context;
     this.#range = range;
     this.#unlink = whenAborted(signal, () => this.#end.abort(signal?.reason));
-    this.#standing = initial === true ? this.#readAll() : this.#stand(this.#open(fromVersion));
+    this.#beginning = initial === true ? this.#readAll() : this.#stand(this.#open(fromVersion));
     // The reader gets the error.
-    this.#standing.catch(() => {});
+    this.#beginning.catch(() => {});
     this.#changes = this.#follow();
   }
 
   async ready(): Promise<bigint> {
-    return (await this.#standing).revision;
+    return (await this.#beginning).revision;
   }
 
   next(): Promise<IteratorResult<Item, void>> {
@@ -102,7 +102,7 @@ export class BackendConfigWatch<Item> extends ClosableIterator<Item> {
   async *#follow(): AsyncGenerator<Item, void> {
     let watch: Watch | undefined;
     try {
-      let beginning = await this.#standing;
+      let beginning = await this.#beginning;
       for (;;) {
         ({ watch } = beginning);
         yield* beginning.changes;

@@ -61,7 +61,7 @@ export class EtcdEndpoint {
   unanswered(): void {
     this.markFailed();
     const nowMs = this.#runtime.clock.monotonicMs();
-    if (nowMs - this.#heardAtMs >= this.#settings.dialTimeoutMs) this.#leave(this.#clients.standing);
+    if (nowMs - this.#heardAtMs >= this.#settings.dialTimeoutMs) this.#leave(this.#clients.current);
   }
 
   #trust(): void {
@@ -88,12 +88,12 @@ export class EtcdEndpoint {
    */
   async connect(timeoutMs: number, signal: AbortSignal): Promise<GrpcClient> {
     using dialing = new Deadline(this.#runtime, { timeoutMs, signal });
-    const { standing } = this.#clients;
-    if (standing !== undefined && this.#elapsedMs() > this.#trustedUntilMs) this.#check ??= this.#makeSure(standing);
+    const { current } = this.#clients;
+    if (current !== undefined && this.#elapsedMs() > this.#trustedUntilMs) this.#check ??= this.#makeSure(current);
     if (this.#check !== undefined) await untilAborted(this.#check, signal);
     try {
       signal.throwIfAborted();
-      return this.#clients.standing ?? (await untilAborted(this.#clients.get(), dialing.signal));
+      return this.#clients.current ?? (await untilAborted(this.#clients.get(), dialing.signal));
     } catch (cause) {
       signal.throwIfAborted();
       if (this.#closing.signal.aborted) throw new EndpointError(`the connection to ${this.address} is closed`);
@@ -109,7 +109,7 @@ export class EtcdEndpoint {
 
   close(): void {
     this.#closing.abort();
-    this.#clients.standing?.end();
+    this.#clients.current?.end();
   }
 
   async #dial(): Promise<GrpcClient> {

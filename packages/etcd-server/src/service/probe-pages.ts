@@ -2,7 +2,7 @@ import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import { jsonPage, type Page, type Pages } from '../front/page.ts';
 import type { MachineAccess } from '../machine/machine-access.ts';
 import { alarmNameOf, type MemberState, readMemberState } from '../machine/member-state.ts';
-import type { MemberStanding } from './member-standing.ts';
+import type { MemberStateReader } from './member-state.ts';
 
 /** How long the cluster may take to answer a probe's read. */
 const readTimeoutMs = 1_000;
@@ -16,7 +16,7 @@ type Checks = Readonly<Record<string, () => Promise<unknown>>>;
 /** `/health`, `/livez` and `/readyz`, with the checks, parameters and texts of etcd 3.6. */
 export function createProbePages(
   machine: MachineAccess,
-  standing: MemberStanding,
+  memberState: MemberStateReader,
   runtime: Runtime,
   hasSickDisk: () => boolean,
 ): Pages {
@@ -36,7 +36,7 @@ export function createProbePages(
     ...liveness,
     linearizable_read: () => read('linearizable'),
     async non_learner() {
-      const own = await standing.read();
+      const own = await memberState.read();
       if (own !== 'voter') throw new Error(own === 'learner' ? 'not supported for learner' : joining);
     },
   };
@@ -45,7 +45,7 @@ export function createProbePages(
       isOpen: true,
       async show(query) {
         const reason =
-          (await illnessOf(machine, read, query)) || ((await standing.read()) === 'joining' ? joining : '');
+          (await illnessOf(machine, read, query)) || ((await memberState.read()) === 'joining' ? joining : '');
         return jsonPage(reason === '' ? 200 : 503, { health: String(reason === ''), reason });
       },
     },

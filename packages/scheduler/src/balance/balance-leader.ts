@@ -3,7 +3,7 @@ import { isFitFollower, isHealthy, type OperatorPlan, planTransfer } from '../op
 import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isWorthIt } from '../view/score.ts';
-import { barTo, may } from '../view/store-standing.ts';
+import { barTo, may } from '../view/store-eligibility.ts';
 import type { Scheduler } from './scheduler.ts';
 import { guardLoad, type LoadGuard } from './store-loads.ts';
 

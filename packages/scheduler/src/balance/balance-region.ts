@@ -4,7 +4,7 @@ import { isHealthy, planMoves } from '../operator/operator-plan.ts';
 import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isolationScore, isShortOfSpace, isWorthIt, sharesDisk } from '../view/score.ts';
-import { barTo, may } from '../view/store-standing.ts';
+import { barTo, may } from '../view/store-eligibility.ts';
 import type { Scheduler } from './scheduler.ts';
 import { guardLoad, type LoadGuard } from './store-loads.ts';
 

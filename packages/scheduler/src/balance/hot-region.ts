@@ -3,7 +3,7 @@ import { placesAfter } from '../operator/influence-ledger.ts';
 import { couldLead, isHealthy, type OperatorPlan, planMoves, planTransfer } from '../operator/operator-plan.ts';
 import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
-import { may } from '../view/store-standing.ts';
+import { may } from '../view/store-eligibility.ts';
 import { canReplace } from './balance-region.ts';
 import type { Scheduler } from './scheduler.ts';
 import { spreadLoad } from './spread-load.ts';

@@ -10,7 +10,7 @@ import {
 } from '../operator/operator-plan.ts';
 import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
-import { may, rejectsLeaders } from '../view/store-standing.ts';
+import { may, rejectsLeaders } from '../view/store-eligibility.ts';
 import type { Scheduler } from './scheduler.ts';
 
 /** Stores with a label of `rejectLeader` hand their leaderships to the others. */

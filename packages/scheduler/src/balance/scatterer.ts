@@ -5,7 +5,7 @@ import { couldLead, type Move, type OperatorPlan, planMoves } from '../operator/
 import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { isolationScore } from '../view/score.ts';
-import { may } from '../view/store-standing.ts';
+import { may } from '../view/store-eligibility.ts';
 
 /**
  * Spreads regions over the stores, one call for each: a replica goes to the store that got the fewest from this scatterer so far.

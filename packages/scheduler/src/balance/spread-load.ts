@@ -25,7 +25,7 @@ import { loadSettingsOf } from '../settings/placement-settings.ts';
 import type { ClusterView, LoadView } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { hasRoomFor } from '../view/score.ts';
-import { may } from '../view/store-standing.ts';
+import { may } from '../view/store-eligibility.ts';
 import { canReplace } from './balance-region.ts';
 import { type LoadedReplica, type LoadedStore, loadedStores } from './store-loads.ts';
 import { undoSplit } from './undo-split.ts';

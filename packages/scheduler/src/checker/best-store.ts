@@ -2,7 +2,7 @@ import type { metapb } from '@flotilla/protocol';
 import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { differingLevel, isolationScore, regionScore } from '../view/score.ts';
-import { barTo } from '../view/store-standing.ts';
+import { barTo } from '../view/store-eligibility.ts';
 import type { Notes } from './notes.ts';
 
 /** The requirements on the store for a new replica. */

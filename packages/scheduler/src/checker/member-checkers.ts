@@ -4,7 +4,7 @@ import type { OperatorStep } from '@flotilla/scheduler-client';
 import { hasPeer, heirOf, type OperatorPlan, planMoves, planOf } from '../operator/operator-plan.ts';
 import type { ClusterView } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
-import { may } from '../view/store-standing.ts';
+import { may } from '../view/store-eligibility.ts';
 import type { Notes } from './notes.ts';
 import { isOnLearnerStore } from './roster-rules.ts';
 

@@ -3,7 +3,7 @@ import { type OperatorPlan, planAddition, planMoves, planRemoval } from '../oper
 import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { highestIsolation, isolationScore, regionScore } from '../view/score.ts';
-import { isDown } from '../view/store-standing.ts';
+import { isDown } from '../view/store-eligibility.ts';
 import { bestStoreFor } from './best-store.ts';
 import { isStranded } from './member-checkers.ts';
 import type { Notes } from './notes.ts';

@@ -3,7 +3,7 @@ import { metapb } from '@flotilla/protocol';
 import { type OperatorPlan, planOf, planRemoval } from '../operator/operator-plan.ts';
 import type { ClusterView } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
-import { may } from '../view/store-standing.ts';
+import { may } from '../view/store-eligibility.ts';
 
 const motive = { source: 'replica-checker', kind: 'replica' } as const;
 

@@ -9,7 +9,7 @@ import type { ScheduledOperator } from '../operator/running-operator.ts';
 import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isWorthIt } from '../view/score.ts';
-import { barTo } from '../view/store-standing.ts';
+import { barTo } from '../view/store-eligibility.ts';
 import { explainLoad } from './load-explanation.ts';
 
 /** The verdict of one checker or scheduler. */

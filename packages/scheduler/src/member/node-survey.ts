@@ -16,7 +16,7 @@ export type SurveyAnswer =
   | { readonly type: 'silent'; readonly reason: string };
 
 /** What a process knows of itself at the moment. */
-export interface OwnStanding
+export interface OwnState
   extends Pick<flotillapb.NodeCard, 'clusterId' | 'memberId' | 'isEmpty' | 'givenUpClusterIds'> {
   /** The recorded addresses of the scheduler's members. */
   readonly addresses: readonly string[];
@@ -39,7 +39,7 @@ export interface NodeSurveyOptions {
   /** The addresses that the operator has given, perhaps the process's own among them. */
   readonly join: readonly string[];
   readonly runtime: Runtime;
-  readonly standing: () => OwnStanding;
+  readonly ownState: () => OwnState;
   /** Sends a card to an address. Never rejects, and does not wait long. */
   readonly ask: (address: string, own: flotillapb.NodeCard) => Promise<SurveyAnswer>;
   /** Takes the place of `ask` for questions that are repeated, and waits for a busy process: each repetition would make that process busier. */
@@ -127,11 +127,11 @@ export class NodeSurvey {
 
   /** Makes rounds until the signal aborts: often while the process has no leader, and seldom otherwise. A slow address holds no other back. */
   async follow(signal: AbortSignal): Promise<void> {
-    const { askPatiently, runtime, standing } = this.#options;
+    const { askPatiently, runtime, ownState } = this.#options;
     const awaited = new Set<string>();
     let waitedMs = 0;
     await repeat(runtime, { pauseMs: unsettledRoundMs, signal }, () => {
-      if (!this.#isChoosing && waitedMs >= (standing().isSettled ? settledRoundMs : unsettledRoundMs)) {
+      if (!this.#isChoosing && waitedMs >= (ownState().isSettled ? settledRoundMs : unsettledRoundMs)) {
         waitedMs = 0;
         for (const address of this.#takeAddresses().filter((each) => !awaited.has(each))) {
           awaited.add(address);
@@ -197,8 +197,8 @@ export class NodeSurvey {
 
   /** The addresses for the next round, which uses the hearsay up. */
   #takeAddresses(): string[] {
-    const { join, standing } = this.#options;
-    const addresses = new Set([...join, ...standing().addresses, ...this.#met.values(), ...this.#hearsay]);
+    const { join, ownState } = this.#options;
+    const addresses = new Set([...join, ...ownState().addresses, ...this.#met.values(), ...this.#hearsay]);
     this.#hearsay.clear();
     return [...addresses].filter((address) => !this.#ownNames.has(address));
   }
@@ -208,13 +208,13 @@ export class NodeSurvey {
   }
 
   get #givenUpClusterIds(): readonly number[] {
-    const { givenUpClusterIds } = this.#options.standing();
+    const { givenUpClusterIds } = this.#options.ownState();
     return givenUpClusterIds.length > 0 ? givenUpClusterIds : this.#toldGivenUp;
   }
 
   #card(): flotillapb.NodeCard {
-    const { address, runtime, standing } = this.#options;
-    const { clusterId, isEmpty, memberId } = standing();
+    const { address, runtime, ownState } = this.#options;
+    const { clusterId, isEmpty, memberId } = ownState();
     return flotillapb.NodeCard.create({
       runId: this.#runId,
       address,
@@ -253,7 +253,7 @@ export class NodeSurvey {
 
   #take(card: flotillapb.NodeCard): void {
     const { address, clusterId, givenUpClusterIds, memberAddresses, memberId } = card;
-    const own = this.#options.standing().clusterId;
+    const own = this.#options.ownState().clusterId;
     if (own === 0) return;
     if (givenUpClusterIds.includes(own)) this.#options.onGivenUp(address);
     else if (clusterId !== own) this.#lookForRival(card);

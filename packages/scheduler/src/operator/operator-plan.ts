@@ -4,7 +4,7 @@ import type { OperatorStep } from '@flotilla/scheduler-client';
 import type { ClusterView, OperatorKind, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { leaderScore, sharedLevels } from '../view/score.ts';
-import { may } from '../view/store-standing.ts';
+import { may } from '../view/store-eligibility.ts';
 
 /** An operator gives way to one of higher priority only. */
 export type Priority = 'low' | 'normal' | 'high';

@@ -5,7 +5,7 @@ import {
   type Invitation,
   NodeSurvey,
   type NodeSurveyOptions,
-  type OwnStanding,
+  type OwnState,
   SchedulerMember,
   type SchedulerMemberOptions,
 } from '@flotilla/scheduler';
@@ -19,9 +19,9 @@ import { createMemberServices, type KnownMembers } from './scheduler-member-serv
 export type HostedMemberOptions = Omit<SchedulerMemberOptions, 'network'>;
 
 /** Options of a process's survey of the others. The host supplies the network, and what its member knows. */
-export interface HostedSurveyOptions extends Omit<NodeSurveyOptions, 'ask' | 'askPatiently' | 'standing'> {
+export interface HostedSurveyOptions extends Omit<NodeSurveyOptions, 'ask' | 'askPatiently' | 'ownState'> {
   /** What the process knows without a member. */
-  readonly standing: () => Omit<OwnStanding, 'memberId' | 'givenUpClusterIds'>;
+  readonly ownState: () => Omit<OwnState, 'memberId' | 'givenUpClusterIds'>;
 }
 
 /** An attempt to say so ends soon, because the next may know newer addresses of the others. */
@@ -115,8 +115,8 @@ export class SchedulerHost {
 
   /** Begins to exchange cards with the other processes, until the signal aborts. */
   beginSurvey(options: HostedSurveyOptions, signal: AbortSignal): NodeSurvey {
-    const standing = (): OwnStanding => {
-      const known = { ...options.standing(), memberId: 0, givenUpClusterIds: [] };
+    const ownState = (): OwnState => {
+      const known = { ...options.ownState(), memberId: 0, givenUpClusterIds: [] };
       const member = this.#closing.signal.aborted ? undefined : this.#member;
       if (member === undefined || member.isRemoved || member.failure !== undefined) return known;
       return {
@@ -130,7 +130,7 @@ export class SchedulerHost {
     };
     this.#survey = new NodeSurvey({
       ...options,
-      standing,
+      ownState,
       ask: (address, own) => askNode(address, own, options.runtime, signal),
       askPatiently: (address, own) => askNode(address, own, options.runtime, signal, true),
     });

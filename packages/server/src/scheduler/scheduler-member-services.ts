@@ -36,7 +36,7 @@ export interface MemberServicesOptions {
   readonly askElsewhere?: () => Promise<KnownMembers | undefined>;
   /** Whether the other members have removed this process's member without telling it. */
   readonly isLeftOut?: () => boolean;
-  /** Answers the card of another process; `undefined` while this one does not know its own standing. */
+  /** Answers the card of another process; `undefined` while this one does not know its own state. */
   readonly introduce?: (card: flotillapb.NodeCard) => flotillapb.NodeCard | undefined;
   /** How many nodes have founded the cluster, until this process has seen it replicated. */
   readonly foundingNodes?: () => number;

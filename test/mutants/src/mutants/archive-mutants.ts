@@ -81,13 +81,13 @@ export const archiveMutants: readonly Mutant[] = [
     id: 'overtaken-copy-takes-archive',
     description: 'a copy of the latest state takes the archive although it lacks later writes',
     profile,
-    edits: [{ module: 'archive/ownership/standing', find: "known.copyOf !== 'moment'", replace: 'false' }],
+    edits: [{ module: 'archive/ownership/ownership-state', find: "known.copyOf !== 'moment'", replace: 'false' }],
   },
   {
     id: 'old-disk-takes-newer-archive',
     description: 'an instance on its old disk takes the archive back although its successor has written',
     profile,
-    edits: [{ module: 'archive/ownership/standing', find: 'hasEnded && !hasLaterWrites', replace: 'hasEnded' }],
+    edits: [{ module: 'archive/ownership/ownership-state', find: 'hasEnded && !hasLaterWrites', replace: 'hasEnded' }],
   },
   {
     id: 'idle-writer-taken-for-lost',

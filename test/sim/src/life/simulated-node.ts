@@ -7,7 +7,7 @@ import {
   type Invitation,
   NodeSurvey,
   nodeMemberName,
-  type OwnStanding,
+  type OwnState,
   SchedulerMember,
   type SurveyAnswer,
   volunteerEveryMs,
@@ -85,7 +85,7 @@ export class SimulatedNode {
       isGivenUp: false,
       survey: new NodeSurvey({
         ...{ address, join, runtime },
-        standing: () => this.#standing(run, isMember),
+        ownState: () => this.#ownState(run, isMember),
         ask: (other, own) => this.#ask(runtime, other, own),
         onGivenUp: () => {
           run.isGivenUp = true;
@@ -205,7 +205,7 @@ export class SimulatedNode {
     return card === undefined ? { type: 'silent', reason: 'nobody listens' } : { type: 'card', card };
   }
 
-  #standing({ member }: Run, isMember: boolean): OwnStanding {
+  #ownState({ member }: Run, isMember: boolean): OwnState {
     if (member === undefined || member.isRemoved) {
       const { clusterId } = this;
       const isEmpty = clusterId === 0 && !isMember;

@@ -13,15 +13,15 @@ export interface Bar {
 
 const { Offline, Tombstone } = metapb.StoreState;
 
-/** The inputs to a store's standing other than its own figures. */
-export type StandingContext = Pick<ClusterView, 'settings' | 'operators' | 'isPaused' | 'isSlow'>;
+/** The inputs to a store's eligibility other than its own figures. */
+export type EligibilityContext = Pick<ClusterView, 'settings' | 'operators' | 'isPaused' | 'isSlow'>;
 
 /** The conditions that a store can be in, and the duties that each one bars. */
 const conditions: readonly (readonly [
   reason: string,
   isLasting: boolean,
   bars: readonly Duty[],
-  holds: (store: StoreFigures, view: StandingContext) => boolean,
+  holds: (store: StoreFigures, view: EligibilityContext) => boolean,
 ])[] = [
   ['is gone', true, ['giveLeader', 'takeLeader', 'givePeer', 'takePeer'], ({ state }) => state === Tombstone],
   ['is leaving', true, ['takeLeader', 'takePeer'], ({ state }) => state === Offline],
@@ -44,7 +44,7 @@ const conditions: readonly (readonly [
 ];
 
 /** The condition that bars a store from a duty, if any. Lasting conditions take precedence over temporary ones. */
-export function barTo(duty: Duty, store: StoreFigures, view: StandingContext): Bar | undefined {
+export function barTo(duty: Duty, store: StoreFigures, view: EligibilityContext): Bar | undefined {
   for (const [reason, isLasting, bars, holds] of conditions) {
     if (bars.includes(duty) && holds(store, view)) return { reason, isLasting };
   }
@@ -52,7 +52,7 @@ export function barTo(duty: Duty, store: StoreFigures, view: StandingContext): B
 }
 
 /** Whether nothing bars the store from the duty. */
-export function may(duty: Duty, store: StoreFigures, view: StandingContext): boolean {
+export function may(duty: Duty, store: StoreFigures, view: EligibilityContext): boolean {
   return barTo(duty, store, view) === undefined;
 }
 
@@ -66,14 +66,14 @@ export function rejectsLeaders({ labels }: StoreFigures, { settings }: Pick<Clus
   return settings.rejectLeader.some(({ key, value }) => labels.get(key.toLowerCase()) === value.toLowerCase());
 }
 
-function hasTooManySnapshots({ snapshots }: StoreFigures, { settings }: StandingContext): boolean {
+function hasTooManySnapshots({ snapshots }: StoreFigures, { settings }: EligibilityContext): boolean {
   return settings.maxSnapshotCount > 0 && snapshots > settings.maxSnapshotCount;
 }
 
-function hasTooManyPendingPeers({ pendingPeers }: StoreFigures, { settings }: StandingContext): boolean {
+function hasTooManyPendingPeers({ pendingPeers }: StoreFigures, { settings }: EligibilityContext): boolean {
   return settings.maxPendingPeerCount > 0 && pendingPeers > settings.maxPendingPeerCount;
 }
 
-function hasTooManyArriving({ id }: StoreFigures, { settings, operators }: StandingContext): boolean {
+function hasTooManyArriving({ id }: StoreFigures, { settings, operators }: EligibilityContext): boolean {
   return settings.maxAddsPerStore > 0 && operators.influenceOn(id).arriving >= settings.maxAddsPerStore;
 }

@@ -4,7 +4,7 @@
 // and the other finds a new tip and is judged again. A chain of files is a timeline: a database that takes an archive begins a new chain
 // with a full backup, and changes no earlier file.
 //
-//   the database       the archive                                                  standing
+//   the database       the archive                                                  ownership state
 //   never had it       is empty                                                     begins
 //                      was begun by a database that never served a call             succeeds, if this one is as new
 //                      has other files                                              foreign
@@ -27,7 +27,7 @@
 // - A write leaves the archive's latest state only if somebody has asked for an earlier moment, or has named the timeline.
 // - A database knows its own tip: it notes the id of each file before it sends the file. A copy of its directory knows the tip of the
 //   time of copying. Every writer begins with a file of its own, so the copy is deposed once the original has been opened again.
-// - No standing depends on the time of day.
+// - No ownership state depends on the time of day.
 import type { KnownArchive } from '../archive-record.ts';
 import { BackupError } from '../backup-error.ts';
 import type { ChangeFileHeader } from '../format/file-content.ts';
@@ -35,7 +35,7 @@ import type { ArchiveView } from './archive-view.ts';
 import { type Refusal, type RefusedView, refusalText } from './refusal-text.ts';
 
 /** What a database may do with an archive. `known` is what the database has to note before it writes. */
-export type Standing =
+export type OwnershipState =
   | { readonly type: 'begins' }
   | { readonly type: 'writes' | 'succeeds' | 'takesOver'; readonly known: KnownArchive }
   | { readonly type: Refusal };
@@ -57,7 +57,7 @@ export interface Applicant {
 }
 
 /** A refusal as an error. */
-export class StandingError extends BackupError {
+export class OwnershipError extends BackupError {
   readonly refusal: Refusal;
 
   constructor(refusal: Refusal, view: RefusedView, expected?: KnownArchive) {
@@ -68,12 +68,12 @@ export class StandingError extends BackupError {
 }
 
 /** Whether a failure says that another database has taken the archive. Its message tells by itself what the archive lacks. */
-export function isDeposed(error: unknown): error is StandingError {
-  return error instanceof StandingError && error.refusal === 'deposed';
+export function isDeposed(error: unknown): error is OwnershipError {
+  return error instanceof OwnershipError && error.refusal === 'deposed';
 }
 
 /** Applies the table above. */
-export function standingOf(view: ArchiveView, applicant: Applicant): Standing {
+export function ownershipStateOf(view: ArchiveView, applicant: Applicant): OwnershipState {
   const { expected, known, takeOver } = applicant;
   const { tip, last, url } = view;
   if (expected?.copyOf === 'trial' || known?.copyOf === 'trial') return { type: 'trial' };
@@ -89,8 +89,8 @@ export function standingOf(view: ArchiveView, applicant: Applicant): Standing {
     if (!applicant.isFresh || !isUnused(view)) return { type: 'foreign' };
     return { type: 'succeeds', known: { ...atTip(view, tip), formerClusterId: tip.clusterId } };
   }
-  const standing = standingAt(view, tip, known, applicant);
-  if ('known' in standing || takeOver !== timelineOf(tip)) return standing;
+  const ownership = ownershipStateAt(view, tip, known, applicant);
+  if ('known' in ownership || takeOver !== timelineOf(tip)) return ownership;
   return { type: 'takesOver', known: { ...known, ...atTip(view, tip), url } };
 }
 
@@ -105,13 +105,18 @@ export function endsVisibly(tip: ChangeFileHeader): boolean {
   return tip.answersKnocks === 'always' || tip.answersKnocks === 'whileRunning';
 }
 
-function standingAt(view: ArchiveView, tip: ChangeFileHeader, known: KnownArchive, applicant: Applicant): Standing {
+function ownershipStateAt(
+  view: ArchiveView,
+  tip: ChangeFileHeader,
+  known: KnownArchive,
+  applicant: Applicant,
+): OwnershipState {
   const { clusterId, isMoved, isStarting } = applicant;
   const { last, url } = view;
   const hasLaterWrites = view.divergence?.hasLaterWrites ?? true;
   const isOwn = tip.clusterId === clusterId;
   const isCopy = !isOwn && known.formerClusterId !== undefined;
-  const goesOn = (from: KnownArchive): Standing =>
+  const goesOn = (from: KnownArchive): OwnershipState =>
     isCopy ? { type: 'succeeds', known: from } : { type: isMoved ? 'succeeds' : 'writes', known: withoutOrigin(from) };
   const followed = { ...known, ...atTip(view, tip) };
   if (!isOwn && !isCopy) {

@@ -5,8 +5,8 @@ import { etcdError } from '../etcd-error.ts';
 import type { LocalReplica } from '../machine/local-replica.ts';
 import type { ClusterRoster } from './cluster-roster.ts';
 
-/** The dependencies of `MemberStanding`. */
-export interface MemberStandingOptions {
+/** The dependencies of `MemberStateReader`. */
+export interface MemberStateOptions {
   readonly storeId: number;
   /** Whether the store runs as a member of etcd. */
   readonly holdsAllData?: boolean | undefined;
@@ -17,7 +17,7 @@ export interface MemberStandingOptions {
 }
 
 /** `joining`: the member lacks the data, or the vote that it is to have, or its new cluster is not replicated yet. `learner`: it has the data, and waits to be promoted. */
-export type Standing = 'joining' | 'learner' | 'voter';
+export type MemberState = 'joining' | 'learner' | 'voter';
 
 /** As long as etcd gives a request, with its default election timeout. */
 const holdBackMs = 7_000;
@@ -28,13 +28,13 @@ const probePatienceMs = 1_000;
  * Whether this member is yet what an operator of etcd takes it for. Runbooks go on, and switch old members off, once a new member is healthy.
  * A node outside an etcd cluster need not have any data, and counts as a voter once its cluster is founded.
  */
-export class MemberStanding {
-  readonly #options: MemberStandingOptions;
+export class MemberStateReader {
+  readonly #options: MemberStateOptions;
   /** Whether the member has been a voter. Later changes of other members do not make it unhealthy. */
   #hasJoined = false;
   #isServing = false;
 
-  constructor(options: MemberStandingOptions) {
+  constructor(options: MemberStateOptions) {
     this.#options = options;
   }
 
@@ -44,7 +44,7 @@ export class MemberStanding {
   }
 
   /** Asks the scheduler only while the member is no voter. */
-  async read(): Promise<Standing> {
+  async read(): Promise<MemberState> {
     if (this.#isFounding) return 'joining';
     if (this.#judge() === 'voter') return 'voter';
     await this.#options.roster.readOrRecall(probePatienceMs);
@@ -77,7 +77,7 @@ export class MemberStanding {
     this.#isServing = true;
   }
 
-  #judge(): Standing {
+  #judge(): MemberState {
     const { holdsAllData, replica, roster, storeId } = this.#options;
     const { last } = roster;
     if (holdsAllData !== true) return 'voter';
