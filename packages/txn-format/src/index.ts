@@ -104,6 +104,7 @@ export { isUnknownForm, packPatches, patchStored, type SentPatch, unpackPatches 
 export { queueCollectionPrefix } from './queue-name.ts';
 export { maxBatchGets, maxBatchScans } from './read-batch.ts';
 export { type Ruling, stamped } from './released.ts';
+export { type Ordering, rowAsJson, type SortedRow, type SortField, sortedRowRule } from './rows/best-rows.ts';
 export { type Condition, ConditionBudget, decodeCondition, encodeCondition } from './rows/condition.ts';
 export {
   type FieldReaders,
@@ -117,7 +118,7 @@ export {
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';
 export { PushdownSelection, type RowOrder } from './rows/pushdown-selection.ts';
 export { type Field, RowWorkError, rowWorkLimits } from './rows/row-work.ts';
-export { type GroupTotals, Totals } from './rows/totals.ts';
+export { type GroupOrder, type GroupTotals, Totals } from './rows/totals.ts';
 export {
   countOnly,
   decodeTotalsSpec,

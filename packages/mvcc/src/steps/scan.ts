@@ -36,6 +36,8 @@ export interface ScanHelp {
 export interface Selection {
   /** Whether `takes` needs more of a value than its expiry. */
   readonly needsValues: boolean;
+  /** Whether the scan has to stop, since its answer is large enough. */
+  readonly isFull?: boolean;
   /** Is called once for each pair up to the scan's last key, and for no other. */
   takes(key: Uint8Array, value: Uint8Array): boolean;
 }
@@ -87,7 +89,8 @@ export async function scanRegion(
     }
     passed += 1;
     lastKey = found.key;
-    return passed >= mostPassed || expired >= mostExpired ? end({ pairs, resumeKey: lastKey }) : undefined;
+    const mustStop = passed >= mostPassed || expired >= mostExpired || selection?.isFull === true;
+    return mustStop ? end({ pairs, resumeKey: lastKey }) : undefined;
   };
   /** A long value takes a round trip to another thread. Its neighbours are probably alike, and share that round trip. */
   const addLong = async (first: WalkedKey) => {

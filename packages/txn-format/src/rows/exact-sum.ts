@@ -64,12 +64,21 @@ export class ExactSum {
     return { parts: this.#parts, large: String(this.#large), infinite: String(this.#infinite), bigints };
   }
 
+  /** As `state`, but most sums take only their parts, or the digits of their bigints. */
+  cell(): readonly number[] | string | SumState {
+    if (this.#large !== 0n || this.#infinite !== 0) return this.state();
+    if (this.#bigints === undefined) return this.#parts;
+    return this.#parts.length === 0 ? String(this.#bigints) : this.state();
+  }
+
   /** A whole sum is exact: a bigint if a term was one, or if no number has its value and its digits. Any other is the nearest number. */
   total(): number | bigint {
     if (this.#infinite !== 0) return this.#infinite;
-    if (this.#bigints === undefined && this.#large === 0n && this.#parts.length < 2) {
-      const [only = 0] = this.#parts;
-      if (Math.abs(only) < firstLarge) return only;
+    if (this.#bigints !== undefined && this.#parts.length === 0) return this.#bigints + this.#large;
+    if (this.#bigints === undefined && this.#large === 0n && this.#parts.length <= 2) {
+      // One addition rounds once.
+      const rounded = (this.#parts[0] ?? 0) + (this.#parts[1] ?? 0);
+      if (Math.abs(rounded) < firstLarge) return rounded;
     }
     const shift = BigInt(fractionBits);
     let units = (this.#large + (this.#bigints ?? 0n)) << shift;

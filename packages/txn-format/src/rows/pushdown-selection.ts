@@ -36,6 +36,11 @@ export class PushdownSelection {
     return this.totals === undefined || this.returnsExpiring;
   }
 
+  /** Whether a store should answer with what it has. */
+  get isFull(): boolean {
+    return this.totals?.isFull === true;
+  }
+
   /** Whether a pair is to be returned. If not, it may have been added to the totals. @throws {RowWorkError} at a limit of those. */
   takes(key: Uint8Array, stored: Uint8Array): boolean {
     this.examined += 1;

@@ -18,10 +18,16 @@ export const rowWorkLimits = {
   /** The operators of a condition. The values of one `oneOf` count as one. */
   operators: 256,
   depth: 16,
-  /** The paths in each of `sum`, `min` and `max`, and the parts of `groupBy`. */
+  /** The paths in each of `sum`, `min`, `max` and `orderBy`, and the parts of `groupBy`. */
   paths: 8,
   groups: 10_000,
   totalsBytes: 4 * 1024 * 1024,
+  /** The groups among which an `aggregate` with a limit chooses. */
+  limitedGroups: 2_000_000,
+  /** The entries up to the end of a page with `orderBy`. */
+  sortedRows: 1_000_000,
+  /** The strings and bytes of such groups, or the keys and sort fields of such entries. */
+  sortedBytes: 256 * 1024 * 1024,
 } as const;
 
 /** Above the digits of the largest bigint in an index. Parsing more would take long. */

@@ -1,5 +1,6 @@
 // Which totals a caller wants, as data. It travels as the JSON of these objects.
-import { count, list, oneOf, type RecordRule, record, text } from '../record-rules.ts';
+import { also, count, list, oneOf, optional, type RecordRule, record, text } from '../record-rules.ts';
+import { type Ordering, orderingAsJson, orderingRule } from './best-rows.ts';
 import { decodedJson, encodedJson, pathRule, rowWorkLimits } from './row-work.ts';
 
 /** Where a group's value comes from: a path of the entry's value, or a position in its tuple key. */
@@ -16,15 +17,20 @@ export interface TotalsSpec {
   readonly min: readonly string[];
   readonly max: readonly string[];
   readonly groupBy: readonly Grouping[];
+  /** Asks for the first entries in an order too. A store of release 0.8 ignores this, and its answer is refused. */
+  readonly best?: Ordering | undefined;
+  /** The most groups that the caller takes. Only a client of release 0.8 leaves this out. */
+  readonly maxGroups?: number | undefined;
 }
 
 /** Asks for the count alone. */
-export const countOnly: TotalsSpec = { sum: [], min: [], max: [], groupBy: [] };
+export const countOnly: TotalsSpec = { sum: [], min: [], max: [], groupBy: [], maxGroups: rowWorkLimits.groups };
 
 /** The longest name of a time zone that a grouping can have. */
 export const maxTimeZoneLength = 64;
 
-const maxSpecBytes = 64 * 1024;
+/** A cursor brings the sort fields of an entry. */
+const maxSpecBytes = 512 * 1024;
 const pathsRule = list(rowWorkLimits.paths, pathRule);
 
 const groupingRule: RecordRule<Grouping> = (json) => {
@@ -39,11 +45,17 @@ const specRule = record<TotalsSpec>({
   min: pathsRule,
   max: pathsRule,
   groupBy: list(rowWorkLimits.paths, groupingRule),
+  best: optional(orderingRule),
+  maxGroups: optional(also(count, (groups) => groups >= 1 && groups <= rowWorkLimits.limitedGroups)),
 });
 
 /** The bytes of a specification that keeps the limits. */
 export function encodeTotalsSpec(spec: TotalsSpec): Uint8Array {
-  return encodedJson('aggregate', spec, maxSpecBytes);
+  return encodedJson(
+    spec.best ? 'cursor' : 'aggregate',
+    { ...spec, best: spec.best && orderingAsJson(spec.best) },
+    maxSpecBytes,
+  );
 }
 
 /** @throws {RowWorkError} for what is malformed or breaks a limit. */

@@ -1,55 +1,59 @@
-// The totals of some entries. Partial totals travel as a JSON list of `GroupState`.
-import { types } from 'node:util';
+// The totals of some entries, and their best rows. Partial totals travel as the JSON of `Columns`. A client of release 0.8 names no
+// `maxGroups`, and gets a list of `GroupState`, which is also what a store of that release answers.
 import { reservedStart } from '@flotilla/region';
 import { contentStartOf } from '../entry-value.ts';
-import { also, count, list, type RecordRule, record } from '../record-rules.ts';
+import { count } from '../record-rules.ts';
 import { shownTransactionalKey } from '../shown-key.ts';
 import { tuplePartsFrom } from '../tuple-part.ts';
 import { comparedContent } from '../values/content.ts';
-import { isComparable, kindOf } from '../values/kind.ts';
-import { compareValues, identityOf } from '../values/order.ts';
+import { kindOf } from '../values/kind.ts';
+import { compareValues } from '../values/order.ts';
+import { BestRows } from './best-rows.ts';
 import { Calendar } from './calendar.ts';
 import type { Condition } from './condition.ts';
-import { ExactSum, type SumState, sumRule } from './exact-sum.ts';
+import { cellOf, cellRule, fieldOf } from './field-column.ts';
+import { ExtremeColumn, GroupSlots, SumColumn } from './group-columns.ts';
+import { LeastItems } from './least-items.ts';
 import { type FieldReaders, valueMatcherOf, valueReaders } from './matcher.ts';
-import {
-  decodedJson,
-  encodedJson,
-  type Field,
-  fieldAsJson,
-  fieldRule,
-  RowWorkError,
-  rowWorkLimits,
-} from './row-work.ts';
+import { decodedJson, encodedJson, type Field, fieldAsJson, RowWorkError, rowWorkLimits } from './row-work.ts';
 import type { Grouping, TotalsSpec } from './totals-spec.ts';
 
 /** The totals of one group, in the order of the specification's lists. Null stands for what no entry has. */
-export interface GroupTotals<Sum = number | bigint> {
+export interface GroupTotals {
   readonly group: readonly Field[];
   readonly count: number;
-  readonly sum: readonly Sum[];
+  readonly sum: readonly (number | bigint)[];
   readonly min: readonly Field[];
   readonly max: readonly Field[];
 }
 
-type GroupState = GroupTotals<SumState>;
-
-interface Group extends GroupTotals<ExactSum> {
-  readonly group: Field[];
-  count: number;
-  readonly min: Field[];
-  readonly max: Field[];
+/** A column by which groups are sorted. `at` is its position in the specification's list. */
+export interface GroupOrder {
+  readonly of: keyof GroupTotals;
+  readonly at: number;
+  readonly isDescending: boolean;
 }
+
+type ListName = Exclude<keyof GroupTotals, 'count'>;
+type Cells = readonly unknown[];
+type GroupState = Readonly<Record<ListName, Cells>> & { readonly count: unknown };
+/** Each column has a cell for each group. */
+type Columns = Readonly<Record<ListName, readonly Cells[]>> & { readonly count: Cells; readonly best?: unknown };
 
 /** Takes a row, with the stored key of its entry. */
 type RowCall<Row, Result> = (key: Uint8Array, row: Row) => Result;
 
 /** JSON may take six bytes for one of a field, and the sums come on top. */
 const maxEncodedBytes = 8 * rowWorkLimits.totalsBytes;
+/** A store answers once it holds so many cells or bytes, and leaves the rest to the next request. */
+const full = { cells: 128 * 1024, bytes: 1024 * 1024 };
 
 /**
- * Counts and adds up entries, in groups. The result depends only on which entries were added, here or to totals that were merged, and not
- * on their order. After an error the totals are of no use.
+ * Counts and adds up entries, in groups, and keeps the best of them. The result depends only on which entries were added, here or to totals
+ * that were merged, and not on their order. After an error the totals are of no use.
+ *
+ * `add` takes a whole entry. A caller that has the fields of its entries, and has checked `where`, uses `adderOf`, or feeds `slotOf`,
+ * `addCount`, `sums`, `mins`, `maxes` and `best` itself, as that does.
  */
 export class Totals {
   readonly spec: TotalsSpec;
@@ -58,27 +62,41 @@ export class Totals {
   readonly needsValues: boolean;
   /** Whether `add` looks at the keys. */
   readonly needsKeys: boolean;
+  readonly sums: readonly SumColumn[];
+  readonly mins: readonly ExtremeColumn[];
+  readonly maxes: readonly ExtremeColumn[];
+  readonly best: BestRows | undefined;
   readonly #matches: ((value: unknown) => boolean) | undefined;
   readonly #addValue: RowCall<unknown, void>;
-  /** By the identities of their fields. */
-  readonly #groups = new Map<string, Group>();
-  /** The group of all entries, if there are no groupings. */
-  readonly #only: Group | undefined;
+  readonly #groupFields: readonly ((found: unknown) => Field)[];
+  /** Without groupings there is one group from the start. */
+  readonly #slots: GroupSlots;
+  readonly #counts: number[] = [];
+  readonly #maxGroups: number;
   /** The size of the strings and bytes that the groups hold. */
   #bytes = 0;
 
   /** @throws {RowWorkError} for an unknown time zone. */
   constructor(spec: TotalsSpec, where?: Condition) {
-    const { groupBy, max, min, sum } = spec;
+    const { best, groupBy, max, min, sum } = spec;
+    const hold = (bytes: number) => this.#hold(bytes);
     this.spec = spec;
     this.where = where;
-    this.needsKeys = groupBy.some(({ of }) => typeof of === 'number');
+    this.needsKeys = best !== undefined || groupBy.some(({ of }) => typeof of === 'number');
     this.needsValues =
       where !== undefined ||
+      best !== undefined ||
       sum.length + min.length + max.length > 0 ||
       groupBy.some(({ of }) => typeof of === 'string');
+    this.sums = sum.map(() => new SumColumn());
+    this.mins = min.map(() => new ExtremeColumn('min', hold));
+    this.maxes = max.map(() => new ExtremeColumn('max', hold));
+    this.best = best && new BestRows(best);
     this.#matches = where && valueMatcherOf(where);
-    this.#only = groupBy.length === 0 ? this.#groupOf([]) : undefined;
+    this.#groupFields = groupBy.map(groupFieldMakerOf);
+    this.#slots = new GroupSlots(groupBy.length, hold);
+    this.#maxGroups = spec.maxGroups ?? rowWorkLimits.groups;
+    if (groupBy.length === 0) this.slotOf([]);
     this.#addValue = this.adderOf(valueReaders);
   }
 
@@ -89,9 +107,14 @@ export class Totals {
 
   /** The entries in all groups. */
   get count(): number {
-    let entries = 0;
-    for (const group of this.#groups.values()) entries += group.count;
-    return entries;
+    return this.#counts.reduce((sum, entries) => sum + entries, 0);
+  }
+
+  /** Whether a store should answer with what it has, so that no answer grows with its region. */
+  get isFull(): boolean {
+    const columns = 1 + this.#groupFields.length + this.sums.length + this.mins.length + this.maxes.length;
+    const cells = columns * this.#counts.length + 4 * (this.best?.size ?? 0);
+    return cells >= full.cells || this.#bytes + (this.best?.bytes ?? 0) >= full.bytes;
   }
 
   /** Adds an entry by its stored key and value, if it meets the condition. Keeps neither. @throws {RowWorkError} at a limit, and for a term that is no number. */
@@ -107,128 +130,171 @@ export class Totals {
   /** Makes the function that adds a row which has met the condition. It throws as `add` does. */
   adderOf<Row>(readerOf: FieldReaders<Row>): RowCall<Row, void> {
     const { groupBy, max, min, sum } = this.spec;
-    const groupReaders = groupBy.map((grouping) => groupReaderOf(grouping, readerOf));
-    const takerOf = (path: string, take: (group: Group, field: unknown, key: Uint8Array) => void) => {
+    const sources = groupBy.map((grouping) => sourceReaderOf(grouping, readerOf));
+    const takerOf = (path: string, take: (slot: number, field: unknown, key: Uint8Array) => void) => {
       const read = readerOf(path);
-      return (group: Group, key: Uint8Array, row: Row): void => {
+      return (slot: number, key: Uint8Array, row: Row): void => {
         const found = read(row);
-        if (Array.isArray(found)) for (const element of found) take(group, element, key);
-        else take(group, found, key);
+        if (Array.isArray(found)) for (const element of found) take(slot, element, key);
+        else take(slot, found, key);
       };
     };
     const takers = [
-      ...sum.map((path, at) =>
-        takerOf(path, (group, term, key) => addTerm(group.sum[at] as ExactSum, term, path, key)),
-      ),
-      ...min.map((path, at) => takerOf(path, (group, field) => this.#keepExtreme(group.min, at, fieldOf(field), -1))),
-      ...max.map((path, at) => takerOf(path, (group, field) => this.#keepExtreme(group.max, at, fieldOf(field), 1))),
+      ...sum.map((path, at) => takerOf(path, (slot, term, key) => this.#addTerm(at, slot, term, key))),
+      ...min.map((path, at) => takerOf(path, (slot, field) => this.mins[at]?.add(slot, fieldOf(field)))),
+      ...max.map((path, at) => takerOf(path, (slot, field) => this.maxes[at]?.add(slot, fieldOf(field)))),
     ];
+    const addToBest = this.best?.adderOf(readerOf);
+    const fields: Field[] = [];
     return (key, row) => {
-      const group = this.#only ?? this.#groupOf(groupReaders.map((read) => read(key, row)));
-      group.count += 1;
-      for (const take of takers) take(group, key, row);
+      for (let at = 0; at < sources.length; at += 1) fields[at] = this.groupFieldOf(at, sources[at]?.(key, row));
+      const slot = sources.length === 0 ? 0 : this.slotOf(fields);
+      this.addCount(1, slot);
+      for (const take of takers) take(slot, key, row);
+      addToBest?.(key, row);
     };
   }
 
-  /** Adds entries of which neither the keys nor the values are needed. */
-  addCount(entries: number): void {
-    if (this.#only === undefined || this.needsValues) throw new Error('these totals need the entries themselves');
-    this.#only.count += entries;
+  /** What an entry has for the grouping at this position, given what it has at the grouping's source. */
+  groupFieldOf(at: number, found: unknown): Field {
+    return (this.#groupFields[at] as (found: unknown) => Field)(found);
+  }
+
+  /** Finds or makes the group with these fields. Without groupings the only slot is 0. @throws {RowWorkError} at a limit. */
+  slotOf(fields: readonly Field[]): number {
+    const slot = this.#slots.slotOf(fields);
+    if (slot < this.#counts.length) return slot;
+    if (slot >= this.#maxGroups) {
+      const advice = this.#maxGroups < rowWorkLimits.limitedGroups ? 'give a limit, or ' : '';
+      throw new RowWorkError(
+        `groupBy: more than ${this.#maxGroups} groups; ${advice}narrow the range or the condition`,
+      );
+    }
+    this.#counts.push(0);
+    for (const column of this.sums) column.addGroup();
+    for (const column of this.mins) column.addGroup();
+    for (const column of this.maxes) column.addGroup();
+    return slot;
+  }
+
+  /** Counts entries of a group. */
+  addCount(entries: number, slot = 0): void {
+    this.#counts[slot] = (this.#counts[slot] as number) + entries;
   }
 
   /** What `merge` takes. */
   encode(): Uint8Array {
-    const states = [...this.#groups.values()].map(({ count, group, max, min, sum }) => ({
-      group: group.map(fieldAsJson),
-      count,
-      sum: sum.map((one) => one.state()),
-      min: min.map(fieldAsJson),
-      max: max.map(fieldAsJson),
-    }));
-    return encodedJson('aggregate', states, maxEncodedBytes);
+    return encodedJson('aggregate', this.spec.maxGroups ? this.#columns() : this.#states(), maxEncodedBytes);
   }
 
   /** Adds the totals of other entries, which have the same specification. @throws {RowWorkError} at a limit, and for other bytes. */
   merge(encoded: Uint8Array): void {
-    const stateRule = record<GroupState>({
-      group: oneForEach(this.spec.groupBy, fieldRule),
-      count,
-      sum: oneForEach(this.spec.sum, sumRule),
-      min: oneForEach(this.spec.min, fieldRule),
-      max: oneForEach(this.spec.max, fieldRule),
+    decodedJson('aggregate', encoded, maxEncodedBytes, (json) =>
+      this.#merge(Array.isArray(json) ? this.#columnsOf(json) : (json as Columns)),
+    );
+  }
+
+  /**
+   * The first `limit` groups. They sort by `order`, and then by their fields. Without groupings there is exactly one,
+   * also of no entries.
+   */
+  groups(order: readonly GroupOrder[] = [], limit: number = Number.POSITIVE_INFINITY): GroupTotals[] {
+    const sorts = order.map((one) => ({ fields: this.#fieldsOf(one), sign: one.isDescending ? -1 : 1 }));
+    const first = new LeastItems<number>(limit, (left, right) => {
+      for (const { fields, sign } of sorts) {
+        const found = compareValues(fields[left], fields[right]);
+        if (found !== 0) return sign * found;
+      }
+      return this.#slots.compare(left, right);
     });
-    for (const state of decodedJson('aggregate', encoded, maxEncodedBytes, list(rowWorkLimits.groups, stateRule))) {
-      const group = this.#groupOf(state.group);
-      group.count += state.count;
-      for (const [at, sum] of state.sum.entries()) group.sum[at]?.merge(sum);
-      for (const [at, field] of state.min.entries()) this.#keepExtreme(group.min, at, field, -1);
-      for (const [at, field] of state.max.entries()) this.#keepExtreme(group.max, at, field, 1);
+    for (let slot = 0; slot < this.#counts.length; slot += 1) first.add(slot);
+    return first.trim().map((slot) => ({
+      group: this.#slots.columns.map((fields) => fields[slot] as Field),
+      count: this.#counts[slot] as number,
+      sum: this.sums.map((column) => column.total(slot)),
+      min: this.mins.map(({ fields }) => fields[slot] as Field),
+      max: this.maxes.map(({ fields }) => fields[slot] as Field),
+    }));
+  }
+
+  /** Null counts as a missing field, as in SQL. */
+  #addTerm(at: number, slot: number, term: unknown, key: Uint8Array): void {
+    if (kindOf(term) === 'number') this.sums[at]?.add(slot, term as number | bigint);
+    else if (term !== undefined && term !== null) {
+      const path = this.spec.sum[at];
+      const field = path === '' ? 'the value' : `the field ${JSON.stringify(path)}`;
+      const advice = 'store a number, or leave such entries out with a condition such as gte(-Infinity)';
+      throw new RowWorkError(`sum: ${field} of ${shownTransactionalKey(key)} is ${describedTerm(term)}; ${advice}`);
     }
   }
 
-  /** In the order of their fields. Without groupings there is exactly one, also of no entries. */
-  groups(): GroupTotals[] {
-    return [...this.#groups.values()]
-      .sort((left, right) =>
-        left.group.reduce<number>((order, field, at) => order || compareValues(field, right.group[at]), 0),
-      )
-      .map((group) => ({ ...group, sum: group.sum.map((one) => one.total()) }));
+  #fieldsOf({ at, of }: GroupOrder): readonly Field[] {
+    if (of === 'count') return this.#counts;
+    if (of === 'group') return this.#slots.columns[at] as Field[];
+    if (of !== 'sum') return ((of === 'min' ? this.mins : this.maxes)[at] as ExtremeColumn).fields;
+    const sums = this.sums[at] as SumColumn;
+    // Both infinities add up to NaN, which sorts as null.
+    return this.#counts.map((_, slot) => {
+      const total = sums.total(slot);
+      return Number.isNaN(total) ? null : total;
+    });
   }
 
-  #groupOf(fields: readonly Field[]): Group {
-    let name = '';
-    for (const field of fields) {
-      const identity = identityOf(field);
-      name = fields.length === 1 ? identity : `${name}${identity.length} ${identity}`;
-    }
-    const known = this.#groups.get(name);
-    if (known !== undefined) {
-      for (let at = 0; at < fields.length; at += 1)
-        if (standsFor(fields[at] as Field, known.group[at] as Field)) known.group[at] = fields[at] as Field;
-      return known;
-    }
-    if (this.#groups.size >= rowWorkLimits.groups)
-      throw new RowWorkError(`groupBy: more than ${rowWorkLimits.groups} groups; narrow the range or the condition`);
-    for (const field of fields) this.#hold(sizeOf(field));
-    const sum = this.spec.sum.map(() => new ExactSum());
-    const group = {
-      group: [...fields],
-      count: 0,
-      sum,
-      min: this.spec.min.map(() => null),
-      max: this.spec.max.map(() => null),
+  #columns(): Columns {
+    return {
+      group: this.#slots.columns.map((fields) => fields.map(cellOf)),
+      count: this.#counts,
+      sum: this.sums.map((column) => column.cells()),
+      min: this.mins.map(({ fields }) => fields.map(cellOf)),
+      max: this.maxes.map(({ fields }) => fields.map(cellOf)),
+      best: this.best?.state(),
     };
-    this.#groups.set(name, group);
-    return group;
   }
 
-  #keepExtreme(extremes: Field[], at: number, field: Field, direction: 1 | -1): void {
-    const kept = extremes[at] as Field;
-    if (field === null) return;
-    const order = kept === null ? 1 : compareValues(field, kept) * direction;
-    if (order < 0 || (order === 0 && !standsFor(field, kept))) return;
-    extremes[at] = field;
-    this.#hold(sizeOf(field) - sizeOf(kept));
+  #states(): GroupState[] {
+    return this.#counts.map((entries, slot) => ({
+      group: this.#slots.columns.map((fields) => fieldAsJson(fields[slot] as Field)),
+      count: entries,
+      sum: this.sums.map((column) => column.state(slot)),
+      min: this.mins.map(({ fields }) => fieldAsJson(fields[slot] as Field)),
+      max: this.maxes.map(({ fields }) => fieldAsJson(fields[slot] as Field)),
+    }));
+  }
+
+  #columnsOf(states: readonly GroupState[]): Columns {
+    const { groupBy, max, min, sum } = this.spec;
+    const of = (name: ListName, wanted: Cells) => wanted.map((_, at) => states.map((state) => state[name][at]));
+    const counts = states.map((state) => state.count);
+    return {
+      group: of('group', groupBy),
+      count: counts,
+      sum: of('sum', sum),
+      min: of('min', min),
+      max: of('max', max),
+    };
+  }
+
+  /** A cell that is missing breaks its rule. */
+  #merge({ best, count: counts, group, max, min, sum }: Columns): void {
+    const fields: Field[] = [];
+    const { maxes, mins, sums } = this;
+    if (!Array.isArray(counts)) throw new Error('no column');
+    for (let row = 0; row < counts.length; row += 1) {
+      for (let at = 0; at < this.#groupFields.length; at += 1) fields[at] = cellRule(group[at]?.[row]);
+      const slot = this.slotOf(fields);
+      this.addCount(count(counts[row]), slot);
+      for (let at = 0; at < sums.length; at += 1) sums[at]?.merge(slot, sum[at]?.[row]);
+      for (let at = 0; at < mins.length; at += 1) mins[at]?.add(slot, cellRule(min[at]?.[row]));
+      for (let at = 0; at < maxes.length; at += 1) maxes[at]?.add(slot, cellRule(max[at]?.[row]));
+    }
+    this.best?.merge(best);
   }
 
   #hold(bytes: number): void {
     this.#bytes += bytes;
-    if (this.#bytes <= rowWorkLimits.totalsBytes) return;
-    throw new RowWorkError(
-      `aggregate: the fields of groupBy, min and max take more than ${rowWorkLimits.totalsBytes} bytes`,
-    );
-  }
-}
-
-/** Null counts as a missing field, as in SQL. */
-function addTerm(sum: ExactSum, term: unknown, path: string, key: Uint8Array): void {
-  if (kindOf(term) === 'number') {
-    if (typeof term === 'bigint') sum.addBigint(term);
-    else sum.add(term as number);
-  } else if (term !== undefined && term !== null) {
-    const field = path === '' ? 'the value' : `the field ${JSON.stringify(path)}`;
-    const advice = 'store a number, or leave such entries out with a condition such as gte(-Infinity)';
-    throw new RowWorkError(`sum: ${field} of ${shownTransactionalKey(key)} is ${describedTerm(term)}; ${advice}`);
+    const most = this.#maxGroups > rowWorkLimits.groups ? rowWorkLimits.sortedBytes : rowWorkLimits.totalsBytes;
+    if (this.#bytes > most)
+      throw new RowWorkError(`aggregate: the fields of groupBy, min and max take more than ${most} bytes`);
   }
 }
 
@@ -239,39 +305,20 @@ function describedTerm(term: unknown): string {
   return `${typeof term === 'object' ? 'an' : 'a'} ${typeof term}, and no number`;
 }
 
-/** Of equal fields, such as 5 and 5n, always the same one is given, so that the order of the entries does not show. */
-function standsFor(field: Field, equal: Field): boolean {
-  if (typeof field !== 'object' || field === null) return typeof field === 'number' && typeof equal === 'bigint';
-  if (types.isUint8Array(field) || types.isDate(equal)) return false;
-  return types.isDate(field) || fieldAsJson(field).join() < fieldAsJson(equal).join();
+function sourceReaderOf<Row>({ of }: Grouping, readerOf: FieldReaders<Row>): RowCall<Row, unknown> {
+  if (typeof of === 'number') return (key) => tuplePartsFrom(key, ownKeyStartOf(key))?.[of];
+  const read = readerOf(of);
+  return (_key, row) => read(row);
 }
 
-function groupReaderOf<Row>(grouping: Grouping, readerOf: FieldReaders<Row>): RowCall<Row, Field> {
-  const { of } = grouping;
-  const readField = typeof of === 'string' ? readerOf(of) : undefined;
-  const read: RowCall<Row, unknown> = (key, row) =>
-    readField === undefined ? tuplePartsFrom(key, ownKeyStartOf(key))?.[of as number] : readField(row);
-  if (grouping.by === 'value') return (key, row) => fieldOf(read(key, row));
+function groupFieldMakerOf(grouping: Grouping): (found: unknown) => Field {
+  if (grouping.by === 'value') return fieldOf;
   const calendar = new Calendar(grouping.timeZone);
   const length = grouping.by === 'day' ? 'YYYY-MM-DD'.length : 'YYYY-MM'.length;
-  return (key, row) => calendar.dayOf(read(key, row))?.slice(0, length) ?? null;
+  return (found) => calendar.dayOf(found)?.slice(0, length) ?? null;
 }
 
 /** The collection's name ends with the first byte ff behind the reserved ones. */
 function ownKeyStartOf(key: Uint8Array): number {
   return key.indexOf(0xff, reservedStart.length) + 1;
-}
-
-/** Null for what has no kind. There is one zero. */
-function fieldOf(found: unknown): Field {
-  if (found === 0) return 0;
-  return isComparable(found) ? found : null;
-}
-
-function sizeOf(field: Field): number {
-  return typeof field === 'string' || types.isUint8Array(field) ? Buffer.byteLength(field) : 0;
-}
-
-function oneForEach<Item>({ length }: readonly unknown[], item: RecordRule<Item>): RecordRule<readonly Item[]> {
-  return also(list(length, item), (items) => items.length === length);
 }
