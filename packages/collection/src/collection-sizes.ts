@@ -1,6 +1,6 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, entriesPrefix, indexCatalogKey, indexJobsPrefix } from '@flotilla/region';
-import { type ClientDependencies, requireFeature } from '@flotilla/txn-client';
+import type { ClientDependencies } from '@flotilla/txn-client';
 import { clusterKeyOf, decodeCatalog, queueCollectionPrefix } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from './call-options.ts';
 import { keyBehind } from './entries/entry-ranges.ts';
@@ -15,16 +15,11 @@ export interface CollectionSize {
   readonly approximateBytes: number;
 }
 
-/**
- * The sizes of all collections that the user may read, in the order of their names, each followed by its indexes.
- *
- * @throws {TransactionError} with code `unsupported` while the cluster has a node of release 0.7.
- */
+/** The sizes of all collections that the user may read, in the order of their names, each followed by its indexes. */
 export async function estimateSizes(
   deps: ClientDependencies,
   limits: CollectionCallOptions,
 ): Promise<CollectionSize[]> {
-  await withinTime(deps, limits, async (time) => requireFeature(deps.clusterVersion, 'sizes', time));
   const byCollection = await sumOverRegions(deps, limits);
   const indexed = [...byCollection].flatMap(([name, parts]) => (parts.size > (parts.has('') ? 1 : 0) ? name : []));
   const pairs =

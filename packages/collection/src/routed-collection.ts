@@ -4,7 +4,7 @@ import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing
 import { kvrpcpb } from '@flotilla/protocol';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { admit, CallTime, goesNearby, NearbyReader, TransactionError } from '@flotilla/txn-client';
-import { clusterKeyOf, describedKey, entryValue, expiryOf, fieldsOfBounds, hasTimeToLive } from '@flotilla/txn-format';
+import { clusterKeyOf, describedKey, entryValue, expiryOf, hasTimeToLive } from '@flotilla/txn-format';
 import {
   callOptions,
   checkedTtl,
@@ -207,8 +207,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     if (this.#shape.hasPlainNumbers && expiry.keeps) {
       const write = { op: EntryOp.IncrementEntry, key: storedKey, value: withExpiry('', expiry), increment: by };
       if (bounds === undefined) return (await this.#write(write, options)).answer.number;
-      const { isOutOfBounds, number } = (await this.#write(Object.assign(write, fieldsOfBounds(bounds)), options))
-        .answer;
+      const { isOutOfBounds, number } = (await this.#write(Object.assign(write, { bounds }), options)).answer;
       if (isOutOfBounds) throw new BoundsError(this.#shape.describe(storedKey), number, by, bounds);
       return number;
     }
@@ -420,11 +419,10 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     const aggregation = new Aggregation(this.#shape, range);
     const check = checkOfKeys(this.#shape, range, limits);
     const deps = this.#deps;
-    // Nearby replicas and the stores of release 0.7 have no pushdown scans, but can count.
-    const hasPushdown = async () => !goesNearby(deps, limits.maxStaleMs) && deps.clusterVersion.allows('passes');
     const read = async () => {
       const { totals } = aggregation;
-      if (totals.isCount && !(await withinTime(deps, limits, hasPushdown)))
+      // Nearby replicas have no pushdown scans, but can count.
+      if (totals.isCount && goesNearby(deps, limits.maxStaleMs))
         totals.addCount(
           await visitEntries(deps, stored, false, limits, nearbyReaderOf(deps, this.#shape.prefix, limits)),
         );

@@ -2,7 +2,7 @@ import { MemoryEngine } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import { SimulatedWorld } from '@flotilla/runtime';
-import { fieldsOfBounds, storedValue } from '@flotilla/txn-format';
+import { storedValue } from '@flotilla/txn-format';
 import { expect, test, vi } from 'vitest';
 import { createEngineRegionStorage, TransactionStore } from '../src/index.ts';
 
@@ -49,7 +49,8 @@ test('repetitions that are given up among others keep their late first copies ou
 
 test('increments with bounds share a few commands, and each sees those before it', async () => {
   const { commands, write } = openStore();
-  const bounded = fieldsOfBounds({ min: 0, max: 40 });
+  // A client of release 0.8 sends a condition beside the bounds, which no entry meets.
+  const bounded = { bounds: { min: 0, max: 40 }, hasCondition: true, ifCommitTs: 0n, ifStartTs: 1n };
   const answers = await Promise.all(Array.from({ length: 60 }, (_, at) => write(100 + at, bounded)));
   expect(answers.filter(({ isOutOfBounds }) => isOutOfBounds).map(({ number }) => number)).toEqual(Array(20).fill(40));
   expect(commands.mock.calls.length).toBeLessThan(5);
@@ -57,7 +58,7 @@ test('increments with bounds share a few commands, and each sees those before it
 
 test('the late first copy of a refused increment is not applied when there is room again', async () => {
   const { write } = openStore();
-  const taking = { ...fieldsOfBounds({ min: 0, max: 9 }), increment: -1 };
+  const taking = { bounds: { min: 0, max: 9 }, increment: -1 };
   expect(await write(100, { ...taking, isRepeated: true })).toMatchObject({ isOutOfBounds: true });
   await write(200, {});
   expect((await write(100, taking)).error?.retryable).toBe('the write was given up');

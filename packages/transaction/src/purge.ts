@@ -19,14 +19,7 @@ import {
 import { maxHeldMs, overlap } from '@flotilla/region';
 import { assert, hasCode, keepProcessAlive, poll, retry, retryPolicies } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import {
-  CallTime,
-  codecOf,
-  prepareCollection,
-  requireFeature,
-  TransactionError,
-  toTransactionError,
-} from '@flotilla/txn-client';
+import { CallTime, codecOf, prepareCollection, TransactionError, toTransactionError } from '@flotilla/txn-client';
 import { transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
 import { confinedDependenciesOf, type TransactionClientOptions, TransactionRunner } from './transaction-runner.ts';
 import { leastLifetimeMs } from './version-collection.ts';
@@ -67,8 +60,7 @@ interface Parts {
 /**
  * Removes what is past its lifetime from the files of all stores, with a client of its own.
  *
- * @throws {TransactionError} `unavailable` for a store that does not answer, `unsupported` beside an earlier release, and `conflict` for
- *   anything else that is in the way.
+ * @throws {TransactionError} `unavailable` for a store that does not answer, and `conflict` for anything else that is in the way.
  */
 export async function purge(client: TransactionClientOptions, options: PurgeOptions = {}): Promise<PurgeResult> {
   const runner: TransactionRunner<Uint8Array> = new TransactionRunner(
@@ -95,7 +87,6 @@ export async function purge(client: TransactionClientOptions, options: PurgeOpti
 
 async function runSteps(parts: Parts, options: PurgeOptions): Promise<PurgeResult> {
   const { deps, schedulerClient, signal } = parts;
-  await requireFeature(deps.clusterVersion, 'purges', new CallTime(deps, { signal }));
   const answers = await prepareStores(parts);
   const setting = await schedulerClient.getVersionLifetime?.(signal);
   const lifetimes = setting ? [setting] : answers.map(({ defaultLifetimeMs }) => defaultLifetimeMs);

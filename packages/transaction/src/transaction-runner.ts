@@ -184,7 +184,7 @@ export class TransactionRunner<Data> {
       secondaries: new SecondaryCommits(requests, runtime.timers, config.requestTimeoutMs),
       runtime,
       timestamps,
-      leaderTimestamps: new LeaderTimestamps(timestamps, clusterVersion, runtime, config.leaderTimestamps ?? true),
+      leaderTimestamps: new LeaderTimestamps(timestamps, runtime, config.leaderTimestamps ?? true),
       isOwn: (start) => this.#hold.isFollowed(start),
       isOfDeadProcess,
       clusterVersion,
@@ -246,9 +246,7 @@ export class TransactionRunner<Data> {
     time: CallTime,
     plan: RunPlan,
   ): Promise<Result> {
-    const { clusterVersion, config, runtime } = this.deps;
-    // A new client asks for the version beside its first timestamp, so that it knows after its first lost run.
-    clusterVersion.allows('claims');
+    const { config, runtime } = this.deps;
     const { isOfProgram = false } = plan;
     let claim: Claim | undefined;
     let age: bigint | undefined;
@@ -320,10 +318,10 @@ export class TransactionRunner<Data> {
    * @throws {TransactionError} with code `lockTimeout` or `cancelled`.
    */
   async #awaitRun(lostRuns: number, claim: Claim | undefined, time: CallTime): Promise<boolean> {
-    const { clusterVersion, config, runtime } = this.deps;
+    const { config, runtime } = this.deps;
     const isOver = (): boolean => time.waitLeftMs === 0 || time.isTooLateToAsk;
     // Where no claim of further keys helps, only this pause keeps the transactions of different clients apart.
-    const isHelped = claim?.hasGrown === true && clusterVersion.allows('claims');
+    const isHelped = claim?.hasGrown === true;
     if (lostRuns > 1 && !isHelped && !isOver()) {
       const policy = { backoffInitialMs: config.retryInitialMs, backoffMaxMs: config.retryMaxMs };
       const delayMs = Math.min(time.remainingMs, backoffMs(lostRuns - 1, policy, runtime.random));

@@ -1,11 +1,8 @@
-import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
-
 /** The most items of one request, and roughly the most bytes: what a store takes at once, with room to spare. */
 export const maxBatchItems = 256;
 const maxBatchBytes = 1024 * 1024;
-/** Stores take so many keys in a step with the features `wideCommits` and `widerCommits`. */
-export const maxWideItems = 1_024;
-const maxWiderItems = 4_096;
+/** Stores take so many keys in a step. */
+const maxStepItems = 4_096;
 /**
  * A step's raft entry has 8 MiB at most. Beside the request's own bytes, each key can add the short value that it replaces, and copies of
  * itself or of the primary key in up to five records.
@@ -14,17 +11,13 @@ const maxAddedBytes = 6 * 1024 * 1024;
 const replacedBytes = 1_200;
 const copiesOfKey = 5;
 
-/** The most items of a batch of a transaction's writes: all, if a single request to an upgraded store can commit them. */
-export function batchLimitOf(
-  items: readonly { readonly clusterKey: Uint8Array }[],
-  clusterVersion: ClusterVersionTracker,
-): number {
+/** The most items of a batch of a transaction's writes: all, if a single request can commit them. */
+export function batchLimitOf(items: readonly { readonly clusterKey: Uint8Array }[]): number {
   const count = items.length;
-  if (count <= maxBatchItems || count > maxWiderItems) return maxBatchItems;
+  if (count <= maxBatchItems || count > maxStepItems) return maxBatchItems;
   const longestKey = items.reduce((most, { clusterKey }) => Math.max(most, clusterKey.length), 0);
   const fits = count * (replacedBytes + copiesOfKey * longestKey) <= maxAddedBytes;
-  const feature = count <= maxWideItems ? 'wideCommits' : 'widerCommits';
-  return fits && clusterVersion.allows(feature) ? count : maxBatchItems;
+  return fits ? count : maxBatchItems;
 }
 
 /** Sorts items into batches, each of which fits into one request to one region. */

@@ -147,16 +147,15 @@ export class Claim {
    * @throws {TransactionError} with code `lockTimeout` if a lock is in the way until the time to wait is over; `aborted`; or what a request failed of.
    */
   async take(time: CallTime): Promise<ClaimOutcome> {
-    const { clusterVersion, resolver, runtime } = this.#deps;
+    const { resolver, runtime } = this.#deps;
     const waiter = { start: this.#age, primary: undefined };
     while (true) {
       const stay = this.#join();
       if (!(await this.#awaitTurn(stay.place, time))) return 'late';
       // The leader would only tell of the same lock, and each of thousands of claims would spend its patience on that.
       const known = this.#wanted.firstWritten((key) => resolver.waits.lockOf(key));
-      const asking = known === undefined && clusterVersion.allows('claims') ? this.#askLeaders(stay, time) : undefined;
       // A known lock's wait is joined in this turn. Later it may have ended, and a new one would keep the lock known to other claims for ever.
-      const outcome = known === undefined ? ((await asking) ?? 'local') : [known];
+      const outcome = known === undefined ? await this.#askLeaders(stay, time) : [known];
       if (this.#failure?.code === 'aborted') throw this.#failure;
       if (typeof outcome === 'string') {
         stay.run = { startMs: runtime.clock.monotonicMs(), end: this.#limitRun(time), time };
@@ -278,8 +277,7 @@ export class Claim {
       const answer = await this.#ask(stay, question, time).catch(toTransactionError);
       if (Error.isError(answer)) {
         if (answer.code !== 'rejected' && answer.code !== 'invalidArgument') throw time.explain(answer);
-        // A store of release 0.6 refuses a claim of anything that its user may not write.
-        return this.#wanted.dropReads() ? [] : 'local';
+        return 'local';
       }
       const { errors, isAborted, isHeld, isOverruled } = answer.response;
       if (isAborted) this.#failure = abortedByOperator();

@@ -42,7 +42,6 @@ export class WantedKeys {
   readonly #written = new Map<string, Uint8Array>();
   readonly #read = new Map<string, Uint8Array>();
   readonly #ranges = new Map<string, ReadRange>();
-  #takesReads = true;
 
   get hasReads(): boolean {
     return this.#read.size + this.#ranges.size > 0;
@@ -54,7 +53,6 @@ export class WantedKeys {
 
   add({ ranges = [], read = [], written }: UsedKeys): void {
     for (const key of written) this.#written.set(keyText(key), key);
-    if (!this.#takesReads) return;
     for (const key of read) this.#read.set(keyText(key), key);
     for (const name of this.#read.keys()) if (this.#written.has(name)) this.#read.delete(name);
     for (const range of ranges) {
@@ -62,15 +60,6 @@ export class WantedKeys {
       if (end === undefined || compareKeys(start, end) < 0)
         this.#ranges.set(`${start.length} ${keyText(start)}${end === undefined ? '' : keyText(end)}`, range);
     }
-  }
-
-  /** Claims only written keys from now on. Returns whether that changes anything. */
-  dropReads(): boolean {
-    const { hasReads } = this;
-    this.#takesReads = false;
-    this.#read.clear();
-    this.#ranges.clear();
-    return hasReads;
   }
 
   /** The first result that `look` has for a written key. */

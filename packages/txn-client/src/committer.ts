@@ -4,7 +4,7 @@ import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { textOfRepetitionFailure } from '@flotilla/runtime';
 import { describedKey, leaderTimestamp, type TransactionFate } from '@flotilla/txn-format';
-import { batchLimitOf, maxWideItems } from './batching.ts';
+import { batchLimitOf } from './batching.ts';
 import { CallTime } from './call-time.ts';
 import { liesIn } from './checked-reads.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
@@ -66,7 +66,7 @@ export class Committer {
   async run(time: CallTime): Promise<void> {
     const { requests, timestamps } = this.#deps;
     const { earlierLocks, mutations, start } = this.#plan;
-    const maxItems = batchLimitOf(mutations, this.#deps.clusterVersion);
+    const maxItems = batchLimitOf(mutations);
     const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
     const groups = types.isPromise(batching) ? await batching : batching;
     this.#groups = groups;
@@ -132,9 +132,7 @@ export class Committer {
         const commit = await time.timestamp(timestamps);
         await this.#validate?.(commit, time);
         const request = { ...this.#commitRequest(commit), onUnknownOutcome };
-        // The node may have gone back to a release that would refuse more keys, and the others can follow in the background.
-        const deciding = ordered.slice(0, maxWideItems);
-        const { items, response } = await requests.group(deciding, request, time.renewed().options);
+        const { items, response } = await requests.group(ordered, request, time.renewed().options);
         if (response.error === undefined) {
           if (mayBeCommitted) return this.findOut(undefined, time);
           this.#commitRest([without(ordered, items), ...without(groups, [first])], commit);

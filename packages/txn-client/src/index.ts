@@ -13,7 +13,6 @@ export {
   withinCall,
 } from '@flotilla/client';
 export { type Admission, weightOf } from '@flotilla/client/routing';
-export { isUnimplemented } from '@flotilla/scheduler-client';
 export { admissionErrors, admit } from './admit.ts';
 export { type BeginOptions, checkBeginOptions, checkMs, checkSignal, type LockOptions } from './begin-options.ts';
 export type { BytePair } from './byte-pair.ts';

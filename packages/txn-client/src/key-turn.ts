@@ -53,7 +53,7 @@ export class KeyTurn {
     const keepsTurn = this.#turn?.claim.id !== undefined && compareKeys(this.#turn.key, lock.key) !== 0;
     if (!keepsTurn) this.end();
     const turns = turnsOf.get(deps.resolver) ?? 0;
-    if (!this.isDueAt(lock) || keepsTurn || turns >= maxTurns || !deps.clusterVersion.allows('claims'))
+    if (!this.isDueAt(lock) || keepsTurn || turns >= maxTurns)
       return yieldTo([lock], { start: this.#start, primary: undefined }, deps, time);
     turnsOf.set(deps.resolver, turns + 1);
     const turn = { claim: new Claim(this.#start, deps).add({ written: [lock.key] }), key: lock.key, isGranted: false };

@@ -1,12 +1,5 @@
-// A timestamp orders a call behind everything that has ended before the call began. For that it only has to be given out between the call
-// and its effect, so the region's leader can fetch it in the client's place. That saves a round trip where the scheduler is near the leader.
-//
-// A write also needs an id by which its repetitions are recognised, before its first request leaves. This write id has to be unique but not
-// fresh, so the client fetches a range of timestamps ahead.
-import { InvalidArgumentError, RegionRefusalError } from '@flotilla/client';
 import { keyText } from '@flotilla/region';
 import { assert, type Runtime } from '@flotilla/runtime';
-import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import type { CallTime } from './call-time.ts';
 import type { TimestampSource } from './timestamp-source.ts';
 
@@ -34,7 +27,6 @@ const renewAfterMs = 20_000;
 /** Tells whether a client leaves timestamps to the leaders, and gives ids to the writes for which it does. */
 export class LeaderTimestamps {
   readonly #timestamps: TimestampSource;
-  readonly #clusterVersion: ClusterVersionTracker;
   readonly #runtime: Pick<Runtime, 'clock' | 'logger'>;
   readonly #isWanted: boolean;
   #range: IdRange | undefined;
@@ -44,21 +36,15 @@ export class LeaderTimestamps {
   /** How many timestamps are on their way that later calls have to follow. */
   #awaited = 0;
 
-  constructor(
-    timestamps: TimestampSource,
-    clusterVersion: ClusterVersionTracker,
-    runtime: Pick<Runtime, 'clock' | 'logger'>,
-    isWanted: boolean,
-  ) {
+  constructor(timestamps: TimestampSource, runtime: Pick<Runtime, 'clock' | 'logger'>, isWanted: boolean) {
     this.#timestamps = timestamps;
-    this.#clusterVersion = clusterVersion;
     this.#runtime = runtime;
     this.#isWanted = isWanted;
   }
 
   /** Whether a request may have `leaderTimestamp` now. */
   get areOffered(): boolean {
-    return this.#isWanted && this.#awaited === 0 && this.#clusterVersion.allows('leaderTimestamps');
+    return this.#isWanted && this.#awaited === 0;
   }
 
   /**
@@ -71,17 +57,6 @@ export class LeaderTimestamps {
       this.#awaited -= 1;
     };
     timestamp.then(end, end);
-  }
-
-  /**
-   * Whether a request with `leaderTimestamp` has failed as a store of release 0.4 refuses it, without effect. The request may have been made
-   * before its node went back. The caller repeats it with a timestamp of its own, which also shows a request that is invalid in any case.
-   */
-  noteRefusal(error: unknown): boolean {
-    // A region's refusal comes after the store has accepted the fields.
-    if (!(error instanceof InvalidArgumentError) || error.cause instanceof RegionRefusalError) return false;
-    this.#clusterVersion.forget();
-    return true;
   }
 
   /** An id for a write whose timestamp the leader fetches; `undefined` if the write has to bring its own. */

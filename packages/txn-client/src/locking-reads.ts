@@ -3,7 +3,6 @@ import { checkMs, type LockOptions } from './begin-options.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { KeyLocker, type LockingTransaction } from './key-locker.ts';
-import { requireFeature } from './required-feature.ts';
 import { TransactionError } from './transaction-error.ts';
 import type { TransactionReads } from './transaction-reads.ts';
 import type { TransactionRun } from './transaction-run.ts';
@@ -82,10 +81,7 @@ export class LockingReads {
     };
     const locker = new KeyLocker(tx, isFirst, time, run.deps);
     try {
-      if (areEntries) {
-        await requireFeature(run.deps.clusterVersion, 'collections', time);
-        await run.open.writing;
-      }
+      if (areEntries) await run.open.writing;
       return await locker.lock(keys);
     } catch (cause) {
       const error = locker.explain(cause, keys[0]);

@@ -28,7 +28,7 @@ const maxKeptBytes = 16 * 1024 * 1024;
  *
  * | case                                                      | who applies the patches                                                  |
  * | --------------------------------------------------------- | ------------------------------------------------------------------------ |
- * | a leader has left them to the client, or is of 0.7        | the client, under locks                                                  |
+ * | a leader has left them to the client, or is of 0.8        | the client, under locks                                                  |
  * | a schema or a codec has to run, or the patches are large  | the client, under locks                                                  |
  * | the commit needs several requests, with its checked reads | the client, under locks                                                  |
  * | the rows of a patched entry may lie in another region     | the client, under locks                                                  |
@@ -63,21 +63,6 @@ export class PatchCommit {
     if (buffer.byKey.size === 0 || (await this.#fitsLeader(time))) return;
     this.schemaVersions.clear();
     await this.#applyUnderLocks(time);
-  }
-
-  /**
-   * A store of release 0.7 ignores `seenAt`, and would take the rows of an earlier patch for a conflict. So where there may be one, the
-   * rows that were worked out under the locks are locked too.
-   */
-  async lockRows(time: CallTime): Promise<void> {
-    const { deps, locks, writes } = this.#run;
-    const at = this.#applied?.at;
-    if (at === undefined || !locks.isOpen || (!this.needsLocks && deps.clusterVersion.allows('patches'))) return;
-    const names = [...writes.byKey.keys()].filter((name) => this.seenAt(name) !== undefined).sort();
-    const rows = names.flatMap((name) => writes.byKey.get(name) ?? []);
-    if (rows[0] === undefined) return;
-    const newest = await this.#lock(rows, () => undefined, time);
-    if (newest > at) throw lostTo(rows[0].key, newest);
   }
 
   /** Whether the leader is to apply patches. */
@@ -126,13 +111,12 @@ export class PatchCommit {
 
   async #fitsLeader(time: CallTime): Promise<boolean> {
     const { deps, locks, writes } = this.#run;
-    const { clusterVersion, config, indexes, requests } = deps;
-    if (this.needsLocks || !config.onePhaseCommit || !this.buffer.areSendable || !clusterVersion.allows('patches'))
-      return false;
+    const { config, indexes, requests } = deps;
+    if (this.needsLocks || !config.onePhaseCommit || !this.buffer.areSendable) return false;
     const keys = [...this.buffer.byKey.values(), ...locks.keys().map((key) => ({ key }))].map(routable);
     const sizeOf = ({ key }: { readonly key: Uint8Array }): number =>
       key.length + (writes.get(key)?.value?.length ?? 0);
-    if ((await requests.batchByRegion(keys, sizeOf, time, batchLimitOf(keys, clusterVersion))).length > 1) return false;
+    if ((await requests.batchByRegion(keys, sizeOf, time, batchLimitOf(keys))).length > 1) return false;
     const { checked } = this.#reads;
     const region = checked && requests.knownRegionOf((keys[0] as PlacedKey).clusterKey);
     if (checked !== undefined && (region === undefined || !liesIn(this.#reads.forLeader(checked), region)))

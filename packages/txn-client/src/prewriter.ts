@@ -1,9 +1,9 @@
-import { DamagedDataError, InvalidArgumentError } from '@flotilla/client';
+import { DamagedDataError } from '@flotilla/client';
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { assert, isOverloaded } from '@flotilla/runtime';
 import { isUnknownForm, laterOf, leaderTimestamp, timestampAfter } from '@flotilla/txn-format';
-import { maxBatchItems, maxWideItems } from './batching.ts';
+import { maxBatchItems } from './batching.ts';
 import type { CallTime } from './call-time.ts';
 import { liesIn } from './checked-reads.ts';
 import type { Claim } from './claim.ts';
@@ -208,25 +208,13 @@ export class Prewriter {
     const bytes = group.reduce((sum, item) => sum + sizeOf(item), 0);
     const request = { name: 'prewrite', method, build, bytes, onUnknownOutcome };
     let open = group;
-    let maxItems = group.length;
     while (open.length > 0) {
       let answer: GroupAnswer<RoutableMutation, kvrpcpb.PrewriteResponse>;
       try {
-        answer = await requests.group(open.length > maxItems ? open.slice(0, maxItems) : open, request, time.options);
+        answer = await requests.group(open, request, time.options);
       } catch (error) {
         const claimed = claimIn(error);
         if (claimed !== undefined) return this.#blockedBy(claimed, open);
-        if (this.#plan.patches?.areSent && this.#deps.leaderTimestamps.noteRefusal(error))
-          throw this.#giveUp(new PatchesLeftError(error), this.#mayHaveLocksBeside(open));
-        if (this.#mode.minCommitTs === leaderTimestamp && this.#deps.leaderTimestamps.noteRefusal(error)) {
-          await this.#doWithoutLeader(open, time);
-          continue;
-        }
-        // The node may have gone back to a release without `widerCommits` since the keys were batched. The commit goes on as after a split.
-        if (error instanceof InvalidArgumentError && maxItems > maxWideItems) {
-          maxItems = maxWideItems;
-          continue;
-        }
         if (!(error instanceof DamagedDataError) || this.hasLostAnswer) throw error;
         // As after a conflict, one key can never be locked, so that the transaction is certainly not committed.
         this.leftByConflict = 'locks';
@@ -337,7 +325,7 @@ export class Prewriter {
       maxCommitTs: timestampAfter(start, lockTtl),
       useAsyncCommit: isAsync,
       secondaries,
-      // A store of release 0.7 ignores the reads, so nothing else in their request may let it commit.
+      // A request with reads commits by their check alone.
       tryOnePc: isWhole && reads === undefined,
       reads: isWhole && liesIn(reads, region) ? reads : undefined,
       // A wait until the deadline would leave the outcome unknown.
@@ -358,7 +346,6 @@ export class Prewriter {
     const { leaderTimestamps, resolver } = this.#deps;
     const misfit = errors.find(({ isNotAsPresumed }) => isNotAsPresumed === true)?.conflict;
     const lost = errors.find(({ conflict, isNotAsPresumed }) => conflict !== undefined && isNotAsPresumed !== true);
-    // A store of an earlier release does not say who goes first.
     const taken = errors.find(({ locked, takenKey }) => {
       if (locked !== undefined && (resolver.hasEnded(locked.lockVersion) || patches?.waitsAt(locked.key))) return false;
       return takenKey !== undefined || (givesWay && locked !== undefined && locked.lockVersion > start);

@@ -1,9 +1,8 @@
-// A pushdown scan has a leader select or add up the pairs that it reads. Where the cluster has no pushdown scans, or a snapshot is read at nearby replicas,
+// A pushdown scan has a leader select or add up the pairs that it reads. Where a snapshot is read at nearby replicas,
 // the caller reads all pairs and selects them itself, with the same `PushdownSelection`.
 import { weightOf, weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion, isReservedRange } from '@flotilla/region';
-import { isUnimplemented } from '@flotilla/scheduler-client';
 import {
   encodeCondition,
   encodeTotalsSpec,
@@ -17,7 +16,6 @@ import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import type { PageSource, ScanAnswer, ScanPage } from './range-scan.ts';
 import { type PlacedKey, routable } from './region-requests.ts';
-import { hasFeature } from './required-feature.ts';
 import { eachBatch } from './side-by-side.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -38,12 +36,9 @@ const noBytes = new Uint8Array(0);
 export class PushdownScans {
   readonly #deps: ClientDependencies;
   readonly #orders = new WeakMap<PushdownSelection, Order>();
-  /** Whether the scheduler or a store has said that the cluster has no pushdown scans. */
-  #areLacking: boolean;
 
   constructor(deps: ClientDependencies) {
     this.#deps = deps;
-    this.#areLacking = deps.requests.hasDetour;
   }
 
   /** Asks the region of `clusterKey` for a page of a scan. Resolves with `undefined` if that has to be a plain scan. */
@@ -54,14 +49,7 @@ export class PushdownScans {
     selection: PushdownSelection | undefined,
     time: CallTime,
   ): Promise<ScanAnswer | undefined> {
-    if (!isReservedRange(scan.startKey, scan.endKey)) return undefined;
-    // A plain scan loses too little to wait for the scheduler.
-    if (
-      selection === undefined
-        ? this.#areLacking || !this.#deps.clusterVersion.allows('passes')
-        : !(await this.#areOffered(time))
-    )
-      return undefined;
+    if (!isReservedRange(scan.startKey, scan.endKey) || !this.#areOffered) return undefined;
     const fields = { ...scan, ...this.#orderOf(selection), isLong, wantsMiddle };
     return this.#ask(clusterKey, (context) => ({ ...fields, context }), weightOfRange(undefined), time);
   }
@@ -74,24 +62,20 @@ export class PushdownScans {
     source: KeySource,
   ): Promise<readonly Uint8Array[]> {
     const time = timeOfPart();
-    if (keys.length === 0 || !(await this.#areOffered(time))) return keys;
+    if (keys.length === 0 || !this.#areOffered) return keys;
     // In their order, a store's last key tells which keys it has read.
     const placed = keys.map((key) => routable({ key })).sort((left, right) => compareKeys(left.key, right.key));
-    const unread: Uint8Array[] = [];
     const batches = await this.#deps.requests.batchByRegion(placed, ({ key }) => key.length, time, maxBatchGets);
-    await eachBatch(batches, async (batch) => {
-      for (const { key } of await this.#scanBatch(batch, selection, timeOfPart, source)) unread.push(key);
-    });
-    return unread;
+    await eachBatch(batches, (batch) => this.#scanBatch(batch, selection, timeOfPart, source));
+    return [];
   }
 
-  /** Resolves with the keys that are left because a store lacks the call. */
   async #scanBatch(
     batch: readonly PlacedKey[],
     selection: PushdownSelection,
     timeOfPart: () => CallTime,
     source: KeySource,
-  ): Promise<readonly PlacedKey[]> {
+  ): Promise<void> {
     const passed = new Set<bigint>();
     let open = batch;
     for (let time = timeOfPart(), isRepeated = false; open.length > 0;) {
@@ -108,7 +92,6 @@ export class PushdownScans {
       };
       try {
         const answer = await this.#ask((open[0] as PlacedKey).clusterKey, build, weightOf(open.length), time);
-        if (answer === undefined) return open;
         const { pairs, resumeKey } = answer.response;
         const errors = pairs.flatMap(({ error }) => error ?? []);
         isRepeated = errors.length > 0;
@@ -124,40 +107,30 @@ export class PushdownScans {
         throw time.explain(cause);
       }
     }
-    return open;
   }
 
-  async #areOffered(time: CallTime): Promise<boolean> {
-    if (!this.#areLacking && !(await hasFeature(this.#deps.clusterVersion, 'passes', time))) this.#areLacking = true;
-    return !this.#areLacking;
+  get #areOffered(): boolean {
+    return !this.#deps.requests.hasDetour;
   }
 
-  /** Resolves with `undefined` if the store has gone back to a release without pushdown scans. */
-  async #ask(clusterKey: Uint8Array, build: Build, weight: number, time: CallTime): Promise<ScanAnswer | undefined> {
-    const { clusterVersion, requests } = this.#deps;
+  async #ask(clusterKey: Uint8Array, build: Build, weight: number, time: CallTime): Promise<ScanAnswer> {
+    const { requests } = this.#deps;
     const { kvPass } = flotillapb.Transactions;
     const request = (...args: Parameters<Build>) => kvrpcpb.PassRequest.create(build(...args));
-    try {
-      const { region, response } = await requests.byClusterKey(
-        'pass',
-        clusterKey,
-        kvPass,
-        request,
-        time.options,
-        undefined,
-        weight,
-      );
-      const { errors, examined, middleKey, refusal, resumeKey, totals } = response;
-      if (refusal !== '') throw new TransactionError('invalidArgument', refusal);
-      const pairs =
-        errors.length > 0 ? errors.map((error) => kvrpcpb.KvPair.create({ error })) : unpackPairs(response.packedPairs);
-      return { region, response: kvrpcpb.ScanResponse.create({ pairs, resumeKey }), totals, middleKey, examined };
-    } catch (error) {
-      if (!isUnimplemented(error)) throw error;
-      clusterVersion.forget();
-      this.#areLacking = true;
-      return undefined;
-    }
+    const { region, response } = await requests.byClusterKey(
+      'pass',
+      clusterKey,
+      kvPass,
+      request,
+      time.options,
+      undefined,
+      weight,
+    );
+    const { errors, examined, middleKey, refusal, resumeKey, totals } = response;
+    if (refusal !== '') throw new TransactionError('invalidArgument', refusal);
+    const pairs =
+      errors.length > 0 ? errors.map((error) => kvrpcpb.KvPair.create({ error })) : unpackPairs(response.packedPairs);
+    return { region, response: kvrpcpb.ScanResponse.create({ pairs, resumeKey }), totals, middleKey, examined };
   }
 
   #orderOf(selection: PushdownSelection | undefined): Order | undefined {

@@ -1,12 +1,11 @@
 import type { kvrpcpb, metapb } from '@flotilla/protocol';
-import { compareKeys, isReservedRange, keyBefore, successorOf } from '@flotilla/region';
+import { compareKeys, keyBefore, successorOf } from '@flotilla/region';
 import { assert, nextTurn } from '@flotilla/runtime';
 import { type Condition, clusterKeyOf, compareAsClusterKey, pooledUserKeyOf } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { isBadLock } from './lock-resolver.ts';
-import { requireFeature } from './required-feature.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** Which keys a scan passes; an absent bound is open. */
@@ -135,10 +134,6 @@ export class RangeScan implements Pages {
   /** The pairs of the next answer, which may be none. A caller uses either this or `next`. */
   async step(time: CallTime = this.#source.timeOfPage()): Promise<readonly BytePair[]> {
     const source = this.#source;
-    const { end, start } = this.#rest.range;
-    const needsCollections = this.#taken === 0 && end !== undefined && isReservedRange(start, end);
-    const requiring = needsCollections && requireFeature(this.#deps.clusterVersion, 'collections', time);
-    if (requiring) await requiring;
     try {
       let answer = (this.#ahead && (await this.#ahead)) ?? (await source.ask(this.#rest, time));
       if (isBlocked(answer)) answer = await this.#pastLocks(answer, time);

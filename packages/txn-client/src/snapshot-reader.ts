@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { currentCall, during } from '@flotilla/client';
 import { kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, isReservedKey, keyBefore } from '@flotilla/region';
+import { compareKeys, keyBefore } from '@flotilla/region';
 import {
   clusterKeyOf,
   leaderTimestamp,
@@ -29,7 +29,6 @@ import {
   type ScanPage,
 } from './range-scan.ts';
 import { ReadMemory } from './read-memory.ts';
-import { requireFeature } from './required-feature.ts';
 import { TransactionError } from './transaction-error.ts';
 import { TurnReads } from './turn-reads.ts';
 
@@ -90,11 +89,8 @@ export class SnapshotReader {
   ): Promise<SnapshotReader> {
     const page = firstPageOf(range, firstPairs, deps);
     if (isReadAhead(page) && deps.leaderTimestamps.areOffered) {
-      const answer = await new SnapshotReader(leaderTimestamp, deps).#askForPage(page, time).catch((error: unknown) => {
-        if (!deps.leaderTimestamps.noteRefusal(error)) throw error;
-        return undefined;
-      });
-      if (answer?.response.version !== undefined) {
+      const answer = await new SnapshotReader(leaderTimestamp, deps).#askForPage(page, time);
+      if (answer.response.version !== undefined) {
         const reader = new SnapshotReader(answer.response.version, deps);
         reader.#keepFirstPage(page, answer, time);
         return reader;
@@ -142,8 +138,6 @@ export class SnapshotReader {
     for (let from = 0; from < keys.length; from += maxBatchGets) {
       const part = keys.length <= maxBatchGets ? keys : keys.slice(from, from + maxBatchGets);
       const time = timeOfPart();
-      const requiring = part.some(isReservedKey) && requireFeature(this.#deps.clusterVersion, 'collections', time);
-      if (requiring) await requiring;
       try {
         let answers = await this.#ask(part, time);
         if (answers.some(hasError)) answers = await this.#allPastLocks(part, answers, time);

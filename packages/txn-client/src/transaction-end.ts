@@ -7,7 +7,6 @@ import type { Fence } from './fences.ts';
 import { PatchCommit } from './patch-commit.ts';
 import { PatchesLeftError } from './patches-left.ts';
 import { PreconditionError } from './preconditions.ts';
-import { requireFeature } from './required-feature.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 import type { TransactionReads } from './transaction-reads.ts';
@@ -161,18 +160,16 @@ export class TransactionEnd {
     return this.usesCollections || this.#rows.areMissing || this.fences.length > 0;
   }
 
-  /** Awaits the caller's writes, and adds the fences. Ends the transaction if a value is refused, the cluster has older nodes, or a fence is higher. */
+  /** Awaits the caller's writes, and adds the fences. Ends the transaction if a value is refused or a fence is higher. */
   async #completeWrites(time: CallTime): Promise<void> {
     const run = this.#run;
-    const { deps, locks, open, writes } = run;
+    const { locks, open, writes } = run;
     try {
       for (const step of this.#lastSteps ?? []) {
         await step();
         this.#lastSteps?.delete(step);
       }
       if (open.writing !== undefined) await open.writing;
-      const requiring = requireFeature(deps.clusterVersion, 'collections', time);
-      if (requiring) await requiring;
       // A key that is not written has no mutation that could carry its precondition, and a fence is read in a snapshot.
       const isUnchecked = this.#reads.preconditions?.areAmong(writes.byKey) === false;
       if (isUnchecked || (!run.hasSnapshot && this.fences.length > 0)) throw new PreconditionError();
@@ -197,7 +194,6 @@ export class TransactionEnd {
     const basis = () => (this.#patches ?? this.#reads).basis();
     const adding = (locks.isOpen || rows.areMissing) && deps.indexes.addRows(writes, basis, time);
     if (adding) rows.schemaVersions = await adding;
-    if (adding && this.#patches !== undefined) await this.#patches.lockRows(time);
     rows.areMissing = false;
   }
 

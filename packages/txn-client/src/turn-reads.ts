@@ -8,7 +8,6 @@ import { type RegionAnswer, weightOf, weightOfRange } from '@flotilla/client/rou
 import { flotillapb, kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import { afterContinuations } from '@flotilla/runtime';
-import { isUnimplemented } from '@flotilla/scheduler-client';
 import { clusterKeyOf, holdsKey, leaderTimestamp, maxBatchGets, maxBatchScans } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
@@ -42,7 +41,7 @@ interface Part {
 const maxSharedPairs = 256;
 /** Reads share a request, and so its deadline, only if their own deadlines are this close. */
 const deadlineSlackMs = 50;
-/** The failures of a request that may be due to one of its reads, or to a store that lacks the call. */
+/** The failures of a request that may be due to one of its reads. */
 const refusals = new Set(['rejected', 'invalidArgument', 'damaged']);
 
 const { kvGet, kvScan } = tinykvpb.TinyKv;
@@ -100,8 +99,8 @@ export class TurnReads {
   #flush(): void {
     let reads = this.#gathered;
     this.#gathered = [];
-    if (reads.length === 1 || !this.#deps.clusterVersion.allows('batchReads')) {
-      for (const read of reads) this.#sendAlone(read);
+    if (reads.length === 1) {
+      this.#sendAlone(reads[0] as Read);
       return;
     }
     while (reads.length > 0) {
@@ -159,7 +158,7 @@ export class TurnReads {
   async #send(reads: readonly Read[]): Promise<void> {
     const [first] = reads as [Read];
     if (reads.length === 1) return this.#sendAlone(first);
-    const { clusterVersion, requests } = this.#deps;
+    const { requests } = this.#deps;
     let parts: readonly Part[] = [];
     let rest: Read[] = [];
     const build = (context: kvrpcpb.Context, region: metapb.Region) => {
@@ -180,7 +179,6 @@ export class TurnReads {
         rest.push(...answer(gets, regions[at]?.gets, region), ...answer(scans, regions[at]?.scans, region));
       }
     } catch (error) {
-      if (isUnimplemented(error)) clusterVersion.forget();
       const isRefused = refusals.has(toTransactionError(error).code);
       for (const read of reads) {
         if (isRefused) this.#sendAlone(read);

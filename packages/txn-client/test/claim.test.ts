@@ -6,8 +6,10 @@ import { CallTime } from '../src/call-time.ts';
 import { Claim } from '../src/claim.ts';
 import type { ClientDependencies } from '../src/client-dependencies.ts';
 import { SharedLockWaits } from '../src/shared-lock-waits.ts';
+import { TransactionError } from '../src/transaction-error.ts';
 
 const key = Buffer.from('k');
+const refusal = new TransactionError('rejected', 'the leader takes no reservation');
 
 // Two claims could otherwise hand such a wait to each other for ever, and a store in their process would leave no turn to anything else.
 test('a claim begins no wait for a lock that it knows only from a wait that has ended', async () => {
@@ -19,9 +21,8 @@ test('a claim begins no wait for a lock that it knows only from a wait that has 
       runtime,
       config: { timeoutMs: 10_000 },
       maxWaitMs: 500,
-      clusterVersion: { allows: () => false },
       resolver: { waits, claims: new ClaimLine(), hasEnded: () => false },
-      requests: { single: async (name: string) => asked.push(name) },
+      requests: { single: async (name: string) => asked.push(name), byClusterKey: () => Promise.reject(refusal) },
     } as unknown as ClientDependencies;
     const lock = kvrpcpb.LockInfo.create({ key, primaryLock: key, lockVersion: 2n });
     const waiting = waits.join(lock, new Deadline(runtime, {}), async () => {

@@ -46,14 +46,6 @@ export function ruleOf(request: kvrpcpb.WriteEntryRequest): Rule {
   };
 }
 
-/**
- * The fields that give an increment its bounds. `ruleOf` takes the bounds in the place of the condition. A store before release 0.7 sees only
- * the condition, which no entry meets, and so cannot apply the increment without its bounds.
- */
-export function fieldsOfBounds(bounds: kvrpcpb.SumBounds): Partial<kvrpcpb.WriteEntryRequest> {
-  return { bounds, hasCondition: true, ifCommitTs: 0n, ifStartTs: 1n };
-}
-
 /** The patch that `increment` is, applied to a value. An absent one is `undefined`. */
 export function incremented(present: unknown, by: number, bounds: kvrpcpb.SumBounds | undefined): Patched<number> {
   return applyPatch(present, { sums: [{ path: '', by, min: bounds?.min, max: bounds?.max }] }) as Patched<number>;

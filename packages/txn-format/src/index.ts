@@ -20,7 +20,6 @@ export {
   clearingRule,
   type Decision,
   expiryRule,
-  fieldsOfBounds,
   incremented,
   type Rule,
   ruleOf,

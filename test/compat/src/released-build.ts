@@ -17,6 +17,7 @@ const commits = {
   '0.5': '8b411967',
   '0.6': '22e9f9a6',
   '0.7': '406656b0',
+  '0.8': '01f6990f',
 } as const;
 
 /** The number of a release. */
@@ -181,6 +182,11 @@ async function build(draft: string, packages: readonly Package[]): Promise<void>
   const projects = packages.map(({ directory }) => directory);
   const flags = ['--build', '--noCheck', '--sourceMap', 'false', '--declarationMap', 'false'];
   await run(process.execPath, [compiler, ...flags, ...projects], { cwd: draft });
+  // No test compiles against the types of the release, and its assembly cannot follow declarations that were emitted without a check.
+  await writeFile(
+    join(draft, 'packages/flotilla/assembly/declarations.mjs'),
+    'export function writeDeclarations() {}\n',
+  );
   await runScripts('build');
 }
 

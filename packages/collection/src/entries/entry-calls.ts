@@ -10,7 +10,6 @@ import {
   type ClientDependencies,
   claimIn,
   KeyTurn,
-  SnapshotReader,
   TransactionError,
   yieldTo,
   yieldToClaim,
@@ -30,29 +29,10 @@ export interface WrittenEntry {
 }
 
 const { kvWriteEntry } = flotillapb.Transactions;
-const { IncrementEntry, PatchEntry, PutEntry } = kvrpcpb.EntryOp;
-
-/**
- * Takes the place of a repeated patch at a node that has gone back to release 0.7. No entry meets the condition, so the leader only tells of
- * the commit of an earlier copy, or makes sure that there will be none.
- */
-const askingForOutcome = { op: PutEntry, hasCondition: true, ifCommitTs: 0n, ifStartTs: 1n };
+const { IncrementEntry, PatchEntry } = kvrpcpb.EntryOp;
 
 function leftToTransaction(): kvrpcpb.WriteEntryResponse {
   return kvrpcpb.WriteEntryResponse.create({ needsTransaction: true });
-}
-
-/** The answer to a patch, from that to `askingForOutcome`. */
-async function outcomeOfPatch(
-  deps: ClientDependencies,
-  key: Uint8Array,
-  { commitTs }: kvrpcpb.WriteEntryResponse,
-  time: CallTime,
-): Promise<kvrpcpb.WriteEntryResponse> {
-  if (commitTs === 0n) return leftToTransaction();
-  const patched = await new SnapshotReader(commitTs, deps).get(key, time);
-  if (patched === undefined) throw new Error('the entry has expired since');
-  return kvrpcpb.WriteEntryResponse.create({ commitTs, patched });
 }
 
 /** Reads the latest state of a key, which needs no timestamp. An unconfirmed read may be stale, and is good only for a precondition. */
@@ -131,11 +111,11 @@ export async function writeEntry(
   const onUnknownOutcome = (): void => {
     isRepeated = true;
   };
-  let sent = kvrpcpb.WriteEntryRequest.create(write);
+  const sent = kvrpcpb.WriteEntryRequest.create(write);
   const { key, value } = sent;
   // Spelled out, because spreading `write` would take a fifth of the client's time.
   const build = (context: kvrpcpb.Context): kvrpcpb.WriteEntryRequest => {
-    // A store of any release fetches a timestamp for a repetition.
+    // A leader fetches a timestamp for each repetition.
     const hasWriteId = writeId !== undefined && !isRepeated;
     const { bounds, hasCondition, ifCommitTs, ifStartTs, increment, op } = sent;
     return {
@@ -172,17 +152,13 @@ export async function writeEntry(
         answer = (await asked).response;
       } catch (cause) {
         const claimed = claimIn(cause);
-        if (claimed !== undefined) overrules = await yieldToClaim(claimed, deps, time);
-        else if (hadWriteId && deps.leaderTimestamps.noteRefusal(cause)) writeId = undefined;
-        else if (isRepeated && sent.op === PatchEntry && deps.leaderTimestamps.noteRefusal(cause))
-          sent = { ...sent, ...askingForOutcome };
-        else throw cause;
+        if (claimed === undefined) throw cause;
+        overrules = await yieldToClaim(claimed, deps, time);
         continue;
       }
       writeId = undefined;
       const { error } = answer;
-      const hasAsked = write.op === PatchEntry && sent.op !== PatchEntry;
-      if (!error) return { answer: hasAsked ? await outcomeOfPatch(deps, key, answer, time) : answer, startTs };
+      if (!error) return { answer, startTs };
       if (error.locked !== undefined) {
         if (write.op === PatchEntry || write.op === IncrementEntry) turn ??= new KeyTurn(startTs, deps);
         if (await awaitLock(deps, error.locked, { indexGeneration, isRepeated, startTs, turn }, time)) continue;

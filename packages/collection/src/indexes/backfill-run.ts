@@ -32,7 +32,7 @@ const maxPage = { rows: 2_048, bytes: 512 * 1024 };
 /** The leader works on one page while another is replicated. */
 const pagesAtOnce = 2;
 
-/** Fills in the rows of the entries behind `from`. Resolves with `undefined` if `goesOn` says no, or a node lacks the call. */
+/** Fills in the rows of the entries behind `from`. Resolves with `undefined` if `goesOn` says no. */
 export async function fillRun(
   snapshot: ConfinedSnapshot,
   rows: IndexRows,
@@ -58,8 +58,8 @@ export async function fillRun(
     if (!isWhole) return;
     const pairs = page.map(({ name, value }) => ({ key: keyOfText(name), value: keyOfText(value) }));
     const left = await snapshot.fillRows(pairs);
-    for (const { value } of left ?? []) run.leave(rows.entryKeyOf(value));
-    if (left === undefined || !(await goesOn())) isWhole = false;
+    for (const { value } of left) run.leave(rows.entryKeyOf(value));
+    if (!(await goesOn())) isWhole = false;
   });
   return isWhole ? { next, left: [...run.left].sort().map(keyOfText) } : undefined;
 }

@@ -1,5 +1,5 @@
-// One step of writing a new index's rows for the entries that were there before it. Writers keep the index's rows meanwhile.
-import { type BufferedWrite, TransactionError } from '@flotilla/txn-client';
+// The rows of a new index that the leaders have left to a transaction. Writers keep the index's rows meanwhile.
+import { TransactionError } from '@flotilla/txn-client';
 import {
   type Backfill,
   type BuildFailure,
@@ -20,30 +20,8 @@ export interface Finding {
   readonly next: Backfill | undefined;
 }
 
-/** What a step of a backfill has found. */
-export type BackfillStep =
-  | ({ readonly type: 'rows'; readonly writes: readonly BufferedWrite[] } & Finding)
-  | { readonly type: 'failure'; readonly failure: BuildFailure };
-
-/** A step ends with the entry that reaches this size, because its rows may keep their entries in memory. */
-const maxStepBytes = 8 * 1024 * 1024;
-/** A step also ends with the entry that brings its rows to this multiple of its limit of entries. */
+/** A step ends with the entry that brings its rows to this multiple of its limit of entries. */
 const rowsPerEntry = 4;
-
-/** Works out the rows of up to `limit` entries behind `from`. */
-export async function backfillStep(
-  tx: ConfinedTransaction,
-  rows: IndexRows,
-  from: Backfill | undefined,
-  limit: number,
-): Promise<BackfillStep> {
-  try {
-    const { next, wanted } = await readRows(tx, rows, from, limit);
-    return { type: 'rows', writes: await writesOf(tx, rows, wanted, tx.attempt > 1), next };
-  } catch (error) {
-    return { type: 'failure', failure: failureOf(rows.index, error) };
-  }
-}
 
 /** Works out the rows of the first of some entries, at least of one, as they are now. */
 export async function leftStep(tx: ConfinedTransaction, rows: IndexRows, entryKeys: readonly Uint8Array[]) {
@@ -57,49 +35,22 @@ export async function leftStep(tx: ConfinedTransaction, rows: IndexRows, entryKe
       wanted.push(...own);
       examined += 1;
     }
-    return { type: 'rows', writes: await writesOf(tx, rows, wanted, true), examined } as const;
+    return { type: 'rows', writes: await writesOf(tx, rows, wanted), examined } as const;
   } catch (error) {
     return { type: 'failure', failure: failureOf(rows.index, error) } as const;
   }
 }
 
-/** An entry whose fields keep changing has its row from its writer, and would keep the backfill in conflict unless the step `readsRows`. */
-async function writesOf(tx: ConfinedTransaction, rows: IndexRows, wanted: readonly Row[], readsRows: boolean) {
-  const stored = readsRows ? await tx.readPairs(wanted.map(({ key }) => key)) : [];
+/** An entry whose fields keep changing has its row from its writer, and would keep the backfill in conflict if the rows were not read. */
+async function writesOf(tx: ConfinedTransaction, rows: IndexRows, wanted: readonly Row[]) {
+  const stored = await tx.readPairs(wanted.map(({ key }) => key));
   const changes = new IndexChanges(rows);
   for (const [at, row] of wanted.entries()) {
     const value = stored[at]?.value;
     changes.add({ before: value === undefined ? [] : [{ ...row, value }], after: [row] });
   }
   const read = (keys: readonly Uint8Array[]) => tx.readPairs(keys);
-  return rowWrites([changes], { read, preconditions: readsRows ? undefined : tx.rowPreconditions });
-}
-
-async function readRows(
-  tx: ConfinedTransaction,
-  rows: IndexRows,
-  from: Backfill | undefined,
-  limit: number,
-): Promise<Finding & { readonly wanted: readonly Row[] }> {
-  const wanted: Row[] = [];
-  let read = 0;
-  let bytes = 0;
-  for await (const run of tx.scanEntries(from?.after, limit)) {
-    for (const pair of run) {
-      const own = rowsToWrite(rows, indexedEntry(pair));
-      checkRows(rows, own);
-      read += 1;
-      bytes += pair.value.length;
-      for (const row of own) {
-        wanted.push(row);
-        bytes += row.key.length;
-      }
-      if (read < limit && wanted.length < rowsPerEntry * limit && bytes < maxStepBytes) continue;
-      const entries = (from?.entries ?? 0) + read;
-      return { wanted, next: { indexId: rows.index.id, after: tx.cursorAt(pair.key), entries } };
-    }
-  }
-  return { wanted, next: undefined };
+  return rowWrites([changes], { read, preconditions: undefined });
 }
 
 /** Throws an error again unless it shows that the entries do not fit the index. */

@@ -4,25 +4,16 @@
 // | ------------------------------------------------------------- | ---------------------------------------------------- |
 // | behind a write fence, which only a commit checks              | transactions, which also find the entries            |
 // | `where` on the values of a program's own codec                | the same                                             |
-// | a node is of release 0.7: a range without indexes or `where`  | the leaders, by `KvVisitEntries`                     |
-// | a node is of release 0.7                                      | transactions, which also find the entries            |
 // | no index, or the region of the entry holds its rows           | the leader, a page for each command                  |
 // | otherwise                                                     | a transaction for each page that a leader has found  |
 import { successorOf } from '@flotilla/region';
-import {
-  type BytePair,
-  type ClientTransaction,
-  isUnimplemented,
-  type SnapshotReader,
-  TransactionError,
-} from '@flotilla/txn-client';
+import { type BytePair, type ClientTransaction, type SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import { type Condition, encodeCondition } from '@flotilla/txn-format';
 import { type CollectionCallOptions, shown } from '../call-options.ts';
 import { type ClearOrder, clearedPages } from '../entries/cleared-pages.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';
-import { scanEntries, visitEntries } from '../entries/entry-ranges.ts';
-import { mismatchIn } from '../entries/index-mismatch.ts';
-import { freshReader, learnOfPageWrites, withinTime } from '../entries/timed-call.ts';
+import { scanEntries } from '../entries/entry-ranges.ts';
+import { freshReader, withinTime } from '../entries/timed-call.ts';
 import { writeFencesOf } from '../entries/write-fence.ts';
 import { conditionIn, type Selector, selectorOf, type ValueShape } from '../rows/where.ts';
 import { isEmptyBound, refuseEmpty } from './clear-range.ts';
@@ -83,7 +74,6 @@ export class Clearing {
   #maxEntries = maxPiece.keys;
 
   static async begin(deps: IndexDependencies, where: Selector | undefined, limits: CollectionCallOptions) {
-    await learnOfPageWrites(deps, limits);
     return new Clearing(deps, await withinTime(deps, limits, (time) => freshReader(deps, time)), where, limits);
   }
 
@@ -105,7 +95,6 @@ export class Clearing {
     const isOld: Verdict = ({ commitTs = 0n }) => commitTs <= this.#reader.version;
     if (await this.#byLeaders({ startKey: range.start, endKey: range.end, startTs: this.#reader.version }, isOld))
       return;
-    if (await this.#byEarlierLeaders(range)) return;
     const found: Candidate[] = [];
     const scanned = { ...range, keysOnly: this.#where === undefined };
     const all = { ...this.#limits, limit: Number.POSITIVE_INFINITY };
@@ -139,7 +128,7 @@ export class Clearing {
     }
   }
 
-  /** Resolves with false if the work, or the rest of it, has to be done in another way. */
+  /** Resolves with false if only transactions can do the work. */
   async #byLeaders(
     target: Pick<ClearOrder, 'startKey' | 'endKey' | 'named' | 'startTs'>,
     goes: Verdict,
@@ -147,7 +136,7 @@ export class Clearing {
     const deps = this.#deps;
     const condition = this.#where?.condition;
     if (this.#where !== undefined && condition === undefined) return false;
-    if (writeFencesOf(deps).length > 0 || !deps.clusterVersion.allows('pageWrites')) return false;
+    if (writeFencesOf(deps).length > 0) return false;
     const order: ClearOrder = {
       ...target,
       version: this.#reader.version,
@@ -155,31 +144,12 @@ export class Clearing {
       schemaVersion: () => deps.indexes.schemaVersionOf(target.startKey),
       learnFrom: (error, time) => deps.indexes.learnFrom(error, time),
     };
-    try {
-      for await (const { count, left } of clearedPages(deps, order, this.#limits)) {
-        this.#noteUse();
-        this.count += count;
-        await this.#byTransactions(left, goes);
-      }
-      return true;
-    } catch (error) {
-      if (!isUnimplemented(error)) throw error;
-      deps.clusterVersion.forget();
-      return false;
+    for await (const { count, left } of clearedPages(deps, order, this.#limits)) {
+      this.#noteUse();
+      this.count += count;
+      await this.#byTransactions(left, goes);
     }
-  }
-
-  async #byEarlierLeaders(range: StoredRange): Promise<boolean> {
-    const deps = this.#deps;
-    if (this.#where !== undefined || deps.indexes.covers(range.start) || writeFencesOf(deps).length > 0) return false;
-    try {
-      this.count += await visitEntries(deps, range, true, this.#limits);
-      return true;
-    } catch (error) {
-      if (mismatchIn(error) === undefined) throw error;
-      await withinTime(deps, this.#limits, (time) => deps.indexes.learnFrom(error, time));
-      return false;
-    }
+    return true;
   }
 
   /** A writer that changes an entry of a piece makes the piece run again. */

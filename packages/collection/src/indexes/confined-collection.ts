@@ -13,7 +13,6 @@ import {
 } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import type {
-  AssumedStates,
   BufferedWrite,
   BytePair,
   ClientDependencies,
@@ -63,7 +62,6 @@ export class ReadBudgetError extends Error {
 
 /** Has room for a row twice and for its entry, each as large as a value can be. */
 const readBudgetBytes = 32 * 1024 * 1024;
-const stepsThatReadAfterConflict = 16;
 /** A store refuses a longer key. */
 const maxStoredKeyBytes = 8 * 1024 + 16;
 
@@ -73,8 +71,6 @@ export class ConfinedCollection {
   readonly #deps: ConfinedDependencies;
   readonly #options: CollectionCallOptions;
   readonly #readsAtOnce: number;
-  /** The transactions that are still to read rows, in the place of assuming them. */
-  #stepsThatRead = 0;
 
   /** `options` limit each call. `readsAtOnce` bounds the values that are under way, whose sizes the collection's writers choose. */
   constructor(
@@ -95,11 +91,6 @@ export class ConfinedCollection {
     return readState(await this.#deps.snapshotReader(this.#options), this.name);
   }
 
-  /** Whether leaders write and remove pages of rows. */
-  get hasPageWrites(): boolean {
-    return this.#deps.clusterVersion.allows('pageWrites');
-  }
-
   async openSnapshot(): Promise<ConfinedSnapshot> {
     const reader = await withinTime(this.#deps, this.#options, (time) => freshReader(this.#deps, time));
     return new ConfinedSnapshot(this.#deps, this.name, reader, this.#options);
@@ -112,12 +103,7 @@ export class ConfinedCollection {
 
   /** Runs `body` in a transaction, again after a conflict. */
   transact(body: (tx: ConfinedTransaction) => Promise<void>): Promise<void> {
-    const run = (tx: ClientTransaction<unknown>): Promise<void> => {
-      // A second run shows that writers are at work among the same rows, and so will be in the next steps.
-      this.#stepsThatRead = tx.attempt > 1 ? stepsThatReadAfterConflict : Math.max(0, this.#stepsThatRead - 1);
-      const mayAssume = this.#stepsThatRead === 0 && this.#deps.leaderTimestamps.areOffered;
-      return body(new ConfinedTransaction(this.name, tx, this.#readsAtOnce, mayAssume));
-    };
+    const run = (tx: ClientTransaction<unknown>) => body(new ConfinedTransaction(this.name, tx, this.#readsAtOnce));
     return this.#deps.transact(run, this.#options);
   }
 
@@ -200,7 +186,7 @@ export class ConfinedSnapshot {
   }
 
   /** As `sendRows`, for rows of the snapshot's entries. */
-  fillRows(rows: readonly StoredPair[]): Promise<StoredPair[] | undefined> {
+  fillRows(rows: readonly StoredPair[]): Promise<StoredPair[]> {
     const prefix = indexRowsPrefix(this.#collection);
     const ends = [rows[0], rows.at(-1)] as StoredPair[];
     assert(
@@ -218,26 +204,17 @@ export class ConfinedTransaction {
   readonly attempt: number;
   /** The schema version to use if the transaction adds or removes an index. */
   readonly nextSchemaVersion: string;
-  /** Takes the assumed states of rows that the transaction will write; `undefined` if it has to read them. */
-  readonly rowPreconditions: Pick<AssumedStates, 'add'> | undefined;
   readonly #collection: string;
-  readonly #tx: ClientTransaction<unknown>;
   readonly #access: EntryAccess;
   readonly #entriesPrefix: Uint8Array;
   readonly #rowsPrefix: Uint8Array;
   readonly #readsAtOnce: number;
   #readBytes = 0;
 
-  constructor(collection: string, tx: ClientTransaction<unknown>, readsAtOnce: number, mayAssume: boolean) {
-    const add = (key: Uint8Array, pair: BytePair | undefined, name?: string): void => {
-      assert(hasPrefix(key, this.#rowsPrefix), "a schema change assumes only its collection's rows");
-      tx.addPrecondition(key, pair, name);
-    };
-    this.rowPreconditions = mayAssume ? { add } : undefined;
+  constructor(collection: string, tx: ClientTransaction<unknown>, readsAtOnce: number) {
     this.attempt = tx.attempt;
     this.nextSchemaVersion = String(tx.snapshotVersion);
     this.#collection = collection;
-    this.#tx = tx;
     this.#access = tx.entries();
     this.#entriesPrefix = collectionPrefix(collection);
     this.#rowsPrefix = indexRowsPrefix(collection);
@@ -246,17 +223,6 @@ export class ConfinedTransaction {
 
   async readState(): Promise<SchemaState> {
     return readState(await this.#access.reader(), this.#collection);
-  }
-
-  /** The entries from the first one on, or those behind `after`, which is a key without the collection's prefix. They come in runs. */
-  async *scanEntries(after: Uint8Array | undefined, limit: number): AsyncGenerator<Iterable<BytePair>> {
-    const reader = await this.#access.reader();
-    yield* reader.scanRuns(entriesBehind(this.#collection, after), limit);
-  }
-
-  /** An entry's stored key without the collection's prefix. */
-  cursorAt(entryKey: Uint8Array): Uint8Array {
-    return entryKey.subarray(this.#entriesPrefix.length);
   }
 
   /**
@@ -285,16 +251,6 @@ export class ConfinedTransaction {
   writeRow({ key, name, value }: BufferedWrite): void {
     assert(hasPrefix(key, this.#rowsPrefix), "a schema change writes only its collection's rows");
     this.#access.write(key, value, name);
-  }
-
-  /**
-   * Lets the transaction commit only at a store of release 0.5 or later, whatever the client knows of the cluster version. An earlier store
-   * refuses every prewrite with a precondition, and the transaction then runs again. The caller has to write the catalog.
-   */
-  async addCatalogPrecondition(): Promise<void> {
-    const key = indexCatalogKey(this.#collection);
-    const [pair] = await (await this.#access.reader()).readPairs([key]);
-    this.#tx.addPrecondition(key, pair);
   }
 
   writeCatalog(catalog: IndexCatalog): void {

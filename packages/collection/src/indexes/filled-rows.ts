@@ -2,19 +2,19 @@ import { weightOfRange } from '@flotilla/client/routing';
 import type { metapb } from '@flotilla/protocol';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { firstWhere } from '@flotilla/runtime';
-import { type CallTime, type ClientDependencies, isUnimplemented } from '@flotilla/txn-client';
+import type { CallTime, ClientDependencies } from '@flotilla/txn-client';
 import { clusterKeyOf, compareAsClusterKey, type StoredPair } from '@flotilla/txn-format';
 
 /**
  * Has the leaders commit rows, in ascending order, that entries have in the snapshot of `version`. Resolves with the rows that only a
- * transaction can decide, or with `undefined` if a node has gone back to a release without the call.
+ * transaction can decide.
  */
 export async function sendRows(
   deps: ClientDependencies,
   version: bigint,
   rows: readonly StoredPair[],
   time: CallTime,
-): Promise<StoredPair[] | undefined> {
+): Promise<StoredPair[]> {
   const { kvFillRows } = flotillapb.Transactions;
   const left: StoredPair[] = [];
   for (let open = rows; open.length > 0;) {
@@ -28,22 +28,16 @@ export async function sendRows(
     };
     const first = clusterKeyOf((open[0] as StoredPair).key);
     const weight = weightOfRange(undefined);
-    try {
-      const { response } = await deps.requests.byClusterKey(
-        'fill',
-        first,
-        kvFillRows,
-        build,
-        time.options,
-        undefined,
-        weight,
-      );
-      for (const at of response.left) left.push(sent[at] as StoredPair);
-    } catch (error) {
-      if (!isUnimplemented(error)) throw error;
-      deps.clusterVersion.forget();
-      return undefined;
-    }
+    const { response } = await deps.requests.byClusterKey(
+      'fill',
+      first,
+      kvFillRows,
+      build,
+      time.options,
+      undefined,
+      weight,
+    );
+    for (const at of response.left) left.push(sent[at] as StoredPair);
     open = open.slice(sent.length);
   }
   return left;

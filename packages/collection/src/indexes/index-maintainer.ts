@@ -89,10 +89,9 @@ export class IndexMaintainer implements IndexUpkeep {
   versionForLeader(key: Uint8Array, valueBytes: number): bigint | undefined {
     const kept = this.#keptFor(key);
     if (kept === undefined || valueBytes * kept.indexes.length > maxLeaderBytes) return undefined;
-    const { clusterVersion, requests } = this.#deps();
-    const region = requests.knownRegionOf(kept.first);
+    const region = this.#deps().requests.knownRegionOf(kept.first);
     const isWhole = region !== undefined && endsAfter(region, kept.last);
-    return isWhole && clusterVersion.allows('leaderRows') ? kept.schemaVersion : undefined;
+    return isWhole ? kept.schemaVersion : undefined;
   }
 
   versionForPatch(key: Uint8Array, writes: OwnWrites): bigint | undefined {

@@ -1,12 +1,11 @@
 // Creating, listing and dropping the indexes of a collection.
 
 import { isPlainObject } from '@flotilla/runtime';
-import { requireFeature, TransactionError } from '@flotilla/txn-client';
+import { TransactionError } from '@flotilla/txn-client';
 import { catalogLimits, type IndexCatalog, IndexRows, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { visitEntries } from '../entries/entry-ranges.ts';
-import { learnOfPageWrites, withinTime } from '../entries/timed-call.ts';
 import { leasePollMs } from '../lease-watch.ts';
 import { bytesOfText } from '../values/value-codec.ts';
 import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
@@ -38,16 +37,10 @@ export async function createIndex(
   const work = new CallersChange(deps, shape.name, limits);
   let index = existing((await work.read()).catalog, wanted, shape);
   if (index?.isReady === true) return infoOf(shape, index, undefined);
-  const feature = wanted.kind === undefined ? 'indexes' : 'indexes with each, ignoreCase, nulls, descending or where';
-  const checkVersion = () =>
-    withinTime(deps, limits, async (time) => requireFeature(deps.clusterVersion, feature, time));
-  await checkVersion();
   const report = await reporterOf(deps, shape, options);
-  await work.runner.editCatalog(async (catalog, schemaVersion) => {
+  await work.runner.editCatalog((catalog, schemaVersion) => {
     index = existing(catalog, wanted, shape);
     if (index !== undefined) return undefined;
-    // The node may have gone back since the check above, or since an earlier run.
-    await checkVersion();
     checkRoom(catalog);
     index = { ...wanted, id: schemaVersion, isReady: false };
     return { ...catalog, generation: schemaVersion, indexes: [...catalog.indexes, index] };
@@ -135,11 +128,10 @@ export async function dropIndex(
   checkIndexName(name);
   const work = new CallersChange(deps, shape.name, options);
   let id: string | undefined;
-  const mayRetire = await learnOfPageWrites(deps, options);
   await work.runner.editCatalog((catalog, schemaVersion) => {
     const index = catalog.indexes.find((one) => one.name === name);
     id = index?.id;
-    return index && without(catalog, index, schemaVersion, mayRetire);
+    return index && without(catalog, index, schemaVersion);
   });
   if (id !== undefined) await work.run((state) => isSettled(state, id as string));
   return id !== undefined;

@@ -12,8 +12,6 @@ import { writeFencesOf } from '../entries/write-fence.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { decisionOn, outcomeOf, timeFor, writeWithPrecondition } from './precondition-write.ts';
 
-const { PatchEntry } = kvrpcpb.EntryOp;
-
 /** How a single write is decided. `schemaVersion` has the leader write the rows of that version too. */
 type WritePath =
   | { readonly type: 'leader'; readonly schemaVersion: bigint | undefined }
@@ -23,8 +21,8 @@ type WritePath =
  * Why an earlier path has written nothing.
  *
  * - `indexes`: the leader has told of indexes that the client did not know.
- * - `obstacle`: a lock, a taken unique field or a changed entry was in the way, the rows were too much work for the leader, or the leader's
- *   release knows no bounds of increments, or not this form of patches.
+ * - `obstacle`: a lock, a taken unique field or a changed entry was in the way, the rows were too much work for the leader, or the leader is of
+ *   release 0.8 and does not know this form of patches.
  */
 type Setback = 'indexes' | 'obstacle';
 
@@ -34,15 +32,13 @@ type Setback = 'indexes' | 'obstacle';
  * | case                                                         | path                              | in                  |
  * | ------------------------------------------------------------ | --------------------------------- | ------------------- |
  * | behind a write fence, or after an obstacle                   | an ordinary transaction           | this file           |
- * | a patch, and the cluster has nodes of 0.7                    | an ordinary transaction           | this file           |
  * | no setback, and no index is known                            | the leader decides                | `entry-calls.ts`    |
  * | no setback, and one region holds the entries and their rows  | the leader decides, with the rows | `entry-calls.ts`    |
  * | the client has a write id                                    | a transaction without a snapshot  | `precondition-write.ts` |
  * | otherwise                                                    | an ordinary transaction           | this file           |
  */
-function writePathOf(deps: IndexDependencies, { key, op, value }: EntryWrite, setback: Setback | undefined): WritePath {
+function writePathOf(deps: IndexDependencies, { key, value }: EntryWrite, setback: Setback | undefined): WritePath {
   if (setback === 'obstacle' || writeFencesOf(deps).length > 0) return { type: 'transaction' };
-  if (op === PatchEntry && !deps.clusterVersion.allows('patches')) return { type: 'transaction' };
   if (setback === undefined) {
     const schemaVersion = deps.indexes.versionForLeader(key, value?.length ?? 0);
     if (schemaVersion !== undefined || !deps.indexes.covers(key)) return { type: 'leader', schemaVersion };
@@ -62,10 +58,8 @@ export function writeAnyEntry(
   switch (path.type) {
     case 'leader':
       return writeEntry(deps, write, time, path.schemaVersion).then(
-        (written) => (needsTransaction(write, written) ? writeAnyEntry(deps, write, time, seen, 'obstacle') : written),
+        (written) => (needsTransaction(written) ? writeAnyEntry(deps, write, time, seen, 'obstacle') : written),
         async (error: unknown) => {
-          if (write.op === PatchEntry && deps.leaderTimestamps.noteRefusal(error))
-            return writeAnyEntry(deps, write, time, seen, 'obstacle');
           if (!(await deps.indexes.learnFrom(error, time))) throw error;
           return writeAnyEntry(deps, write, time, seen, 'indexes');
         },
@@ -79,13 +73,8 @@ export function writeAnyEntry(
   }
 }
 
-/** Only a leader that knows no bounds looks at the condition beside them: see `fieldsOfBounds`. */
-function needsTransaction({ bounds }: EntryWrite, { answer }: WrittenEntry): boolean {
-  return (
-    answer.needsTransaction === true ||
-    isUnknownForm(answer.refusedPatch) ||
-    (bounds !== undefined && answer.isConditionFailed)
-  );
+function needsTransaction({ answer }: WrittenEntry): boolean {
+  return answer.needsTransaction === true || isUnknownForm(answer.refusedPatch);
 }
 
 /** Changes an entry in a transaction, and resolves with the stored value beside the outcome. */

@@ -5,7 +5,7 @@ import { compareKeys, indexJobsPrefix, prefixEnd } from '@flotilla/region';
 import { clusterKeyOf, collectionOfSchemaChange, rowsPrefixOf } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import { keyBehind, scanEntries } from '../entries/entry-ranges.ts';
-import { freshReader, learnOfPageWrites, withinTime } from '../entries/timed-call.ts';
+import { freshReader, withinTime } from '../entries/timed-call.ts';
 import { ConfinedCollection, type ConfinedDependencies } from './confined-collection.ts';
 import { SchemaChangeRunner } from './schema-change.ts';
 
@@ -39,9 +39,7 @@ export async function removeRetiredRows(
   }
 }
 
-/** None while a node is of release 0.7. Such a node deletes the rows of dropped indexes as it always has. */
 async function changingCollections(deps: ConfinedDependencies, limits: CollectionCallOptions): Promise<string[]> {
-  if (!(await learnOfPageWrites(deps, limits))) return [];
   const reader = await withinTime(deps, limits, (time) => freshReader(deps, time));
   const range = {
     start: indexJobsPrefix,

@@ -13,14 +13,13 @@ import {
   type Backfill,
   type BuildFailure,
   catalogLimits,
-  hasIndexKinds,
   type IndexCatalog,
   IndexRows,
   type SchemaChange,
   type StoredIndex,
 } from '@flotilla/txn-format';
 import { LeaseWatch } from '../lease-watch.ts';
-import { backfillStep, type Finding, leftStep } from './backfill.ts';
+import { type Finding, leftStep } from './backfill.ts';
 import { fillRun } from './backfill-run.ts';
 import {
   type ConfinedCollection,
@@ -61,18 +60,13 @@ const defaultBytesPerRun = 48 * 1024 * 1024;
 const runGrowth = 16;
 
 /**
- * The catalog without an index. With `mayRetire` its rows are left to the garbage collection, unless a client may know it as unique: such a
+ * The catalog without an index. Its rows are left to the garbage collection, unless a client may know it as unique: such a
  * client believes a row without a look at the catalog.
  */
-export function without(
-  catalog: IndexCatalog,
-  index: StoredIndex,
-  schemaVersion: string,
-  mayRetire = false,
-): IndexCatalog {
+export function without(catalog: IndexCatalog, index: StoredIndex, schemaVersion: string): IndexCatalog {
   const { id, isReady, unique } = index;
   const indexes = catalog.indexes.filter((one) => one.id !== id);
-  const retired = mayRetire && !(unique && isReady) ? [...(catalog.retired ?? []), { id }] : catalog.retired;
+  const retired = unique && isReady ? catalog.retired : [...(catalog.retired ?? []), { id }];
   return { ...catalog, generation: schemaVersion, indexes, dropped: [...catalog.dropped, id], retired };
 }
 
@@ -129,9 +123,6 @@ export class SchemaChangeRunner {
   ): Promise<void> {
     return this.#commit(async (state, tx) => {
       const catalog = await edit(state.catalog, tx.nextSchemaVersion);
-      // A store of release 0.4 would take such a catalog, and then refuse the writers that keep its indexes.
-      if (catalog !== undefined && hasIndexKinds(catalog) && !hasIndexKinds(state.catalog))
-        await tx.addCatalogPrecondition();
       return catalog && { catalog };
     });
   }
@@ -147,7 +138,7 @@ export class SchemaChangeRunner {
     else if (step.type === 'retire') await this.#retire();
     else if (step.type === 'deleteRows') await this.#deleteRows(step.indexId);
     else if (step.type === 'end') await this.#commit(async () => ({}));
-    else if (!(await this.#backfillRun(step))) await this.#backfill();
+    else await this.#backfill(step);
     return true;
   }
 
@@ -184,17 +175,16 @@ export class SchemaChangeRunner {
 
   /**
    * Has the leaders write the rows of the next entries, and transactions those that the leaders have left. The cursor moves once all are
-   * written, so a run that ends early is done again. Resolves with false in a cluster whose leaders cannot do that.
+   * written, so a run that ends early is done again.
    */
-  async #backfillRun({ from, index }: BackfillTask): Promise<boolean> {
-    if (!this.#collection.hasPageWrites) return false;
+  async #backfill({ from, index }: BackfillTask): Promise<void> {
     const rows = new IndexRows(this.#collection.name, index);
     const isCurrent = (state: SchemaState): boolean => {
       const now = nextStepOf(state);
       return now?.type === 'backfill' && now.index.id === index.id && now.from?.entries === from?.entries;
     };
     const snapshot = await this.#collection.openSnapshot();
-    if (!isCurrent(await snapshot.readState())) return true;
+    if (!isCurrent(await snapshot.readState())) return;
     let renewedMs = this.#clock.monotonicMs();
     let goesOn = true;
     const renew = async (): Promise<boolean> => {
@@ -208,7 +198,7 @@ export class SchemaChangeRunner {
     };
     const entries = Math.max(this.#maxStepEntries, (runGrowth - 1) * (from?.entries ?? 0));
     const run = await fillRun(snapshot, rows, from, { entries, bytes: this.#bytesPerRun }, renew);
-    if (run === undefined) return !goesOn;
+    if (run === undefined) return;
     for (let done = 0; goesOn && done < run.left.length;) {
       let examined = 0;
       const isCommitted = await this.#withinBudget(async (state, tx) => {
@@ -223,18 +213,6 @@ export class SchemaChangeRunner {
       if (isCommitted) done += examined;
     }
     if (goesOn) await this.#commit(async (state) => (isCurrent(state) ? progressOf(state, index, run) : undefined));
-    return true;
-  }
-
-  async #backfill(): Promise<void> {
-    await this.#withinBudget(async (state, tx) => {
-      const task = nextStepOf(state);
-      if (task?.type !== 'backfill') return undefined;
-      const { from, index } = task;
-      const step = await backfillStep(tx, new IndexRows(this.#collection.name, index), from, this.#entriesOf(tx));
-      if (step.type === 'failure') return this.#failure(state, index, step.failure, tx);
-      return { ...progressOf(state, index, step), rows: step.writes };
-    });
   }
 
   /** As `#commit`. Resolves with false if the step has read too much, and is to be taken again with fewer entries. */
@@ -257,7 +235,7 @@ export class SchemaChangeRunner {
 
   #failure({ catalog }: SchemaState, index: StoredIndex, failure: BuildFailure, tx: ConfinedTransaction): Outcome {
     const failures = [...catalog.failures, failure].slice(-catalogLimits.failures);
-    const rest = without(catalog, index, tx.nextSchemaVersion, this.#collection.hasPageWrites);
+    const rest = without(catalog, index, tx.nextSchemaVersion);
     return { catalog: { ...rest, failures } };
   }
 

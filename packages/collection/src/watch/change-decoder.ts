@@ -1,5 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { type ClientDependencies, TransactionError } from '@flotilla/txn-client';
+import type { ClientDependencies } from '@flotilla/txn-client';
 import { contentOf } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
@@ -22,7 +22,7 @@ export class ChangeDecoder {
     this.#behind = behind;
   }
 
-  /** @throws {TransactionError} with code `invalidArgument` for a change that the collection cannot read, or `unsupported`. */
+  /** @throws {TransactionError} with code `invalidArgument` for a change that the collection cannot read. */
   decode<Value, Key>(shape: CollectionShape<Value, Key>, fetched: FetchedChange): Reported<Value, Key> {
     const { change } = fetched;
     const { floor } = this.#deps.nearby.session;
@@ -31,11 +31,6 @@ export class ChangeDecoder {
     else floor.noteEntry(change.key, change.commitTs);
     fetched.version ??= formatVersion(change.commitTs, change.startTs);
     const { version } = fetched;
-    // A watch outlives its connections, and with them the cluster version that it has required.
-    if (this.#withPrevious && change.previous === undefined && change.wasAbsent !== true) {
-      const text = `previous: the node that has ${shape.describe(change.key)} is of a release before 0.5, and tells no previous values; upgrade all nodes`;
-      throw new TransactionError('unsupported', text);
-    }
     try {
       if (shape.hasTextKeys) fetched.textKey ??= shape.keyOf(change.key) as string;
       const key = shape.hasTextKeys ? (fetched.textKey as Key) : shape.keyOf(change.key);

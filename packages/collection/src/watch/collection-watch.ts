@@ -1,14 +1,7 @@
 import { successorOf } from '@flotilla/region';
 import { assert, joinAbort, keepProcessAlive, nextTurn, onceAborted, retry, untilAborted } from '@flotilla/runtime';
 import type { ClientDependencies } from '@flotilla/txn-client';
-import {
-  type BytePair,
-  CallTime,
-  requireFeature,
-  SnapshotReader,
-  TransactionError,
-  toTransactionError,
-} from '@flotilla/txn-client';
+import { type BytePair, CallTime, SnapshotReader, TransactionError, toTransactionError } from '@flotilla/txn-client';
 import { maxTimestamp } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { Home } from '../entries/collection-home.ts';
@@ -111,7 +104,7 @@ export class CollectionWatch<Item> implements AsyncIterableIterator<Item> {
 
   async *#run(begun: Promise<bigint>): Pages<Item> {
     const { signal } = this.#ending;
-    const { hasEntriesAfterReset, initial, withPrevious } = this.#plan;
+    const { hasEntriesAfterReset, initial } = this.#plan;
     // Some waits of a watch have no timer, and the socket of a shared directory keeps no process alive.
     if (!signal.aborted) {
       const keepAlive = keepProcessAlive(this.#deps.runtime.timers);
@@ -119,8 +112,6 @@ export class CollectionWatch<Item> implements AsyncIterableIterator<Item> {
     }
     try {
       let now = await begun;
-      const feature = withPrevious ? 'the previous values of a watch' : 'collections';
-      await this.#persist(async (time) => requireFeature(this.#deps.clusterVersion, feature, time));
       let beginning = this.#wording.beginning(now);
       while (true) {
         try {

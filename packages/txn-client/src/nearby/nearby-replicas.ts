@@ -42,11 +42,6 @@ const maxReplicasMs = 2_500;
 /** The replica in this process answers without I/O. A caller that reads in a loop has to let that replica hear from its leader. */
 const localReadsPerTurn = 64;
 
-/** After a store of release 0.4 or earlier has refused the call, reads are ordinary ones for this long. */
-const pauseMs = 30_000;
-/** The status with which such a store refuses, as gRPC numbers it. */
-const unimplemented = 12;
-
 /** Asks the replicas of regions, the nearest first, and keeps the others ready to take over. */
 export class NearbyReplicas {
   readonly session: NearbySession;
@@ -56,7 +51,6 @@ export class NearbyReplicas {
   readonly #closing = new AbortController();
   /** When the replicas of each cached region are next told that the region is in use. */
   readonly #remindAtMs = new WeakMap<metapb.Region, number>();
-  #pausedUntilMs = Number.NEGATIVE_INFINITY;
   #turns = 0;
   #localReads = 0;
 
@@ -65,10 +59,9 @@ export class NearbyReplicas {
     this.session = sessionOf(options.directory);
   }
 
-  /** False for a store that is its whole cluster, which answers every read at once, and while stores are known that lack the call. */
+  /** False for a store that is its whole cluster, which answers every read at once. */
   get isWorthAsking(): boolean {
-    const { localStore, runtime } = this.#options;
-    return localStore?.isAlone !== true && runtime.clock.monotonicMs() >= this.#pausedUntilMs;
+    return this.#options.localStore?.isAlone !== true;
   }
 
   nextTurn(): number {
@@ -209,9 +202,6 @@ export class NearbyReplicas {
     const sentAt = momentOf(runtime.clock);
     const { kvReadNearby } = flotillapb.Transactions;
     const outcome = await channels.attempt(storeId, kvReadNearby, request, this.#closing.signal, maxReplicasMs);
-    if (outcome.type === 'refused' && (outcome.cause as { readonly code?: unknown }).code === unimplemented) {
-      this.#pausedUntilMs = runtime.clock.monotonicMs() + pauseMs;
-    }
     if (this.#closing.signal.aborted || outcome.type === 'refused') return 'rejected';
     if (outcome.type !== 'answered') {
       distances.doubt(storeId);

@@ -22,41 +22,34 @@ function write(db: ReturnType<typeof clientOf>, keys: string[], value: string, a
   );
 }
 
-test.each([
-  { stores: 'this', commits: 2 },
-  { stores: 'an earlier', commits: 2 + 16 },
-])(
-  'eight transactions end their locks with $commits requests on stores of $stores version',
-  async ({ commits, stores }) => {
-    await using cluster = await twoRegions();
-    let allAnswered: Promise<void> | undefined;
-    let sent = 0;
-    const together = intercepting('KvPrewrite', async (send) => {
-      allAnswered ??= cluster.clock.timers.sleep(300);
-      return (await Promise.all([send(), allAnswered]))[0];
-    });
-    const counting = intercepting('KvCommit', (send, count, request) => {
-      sent = count;
-      if (stores !== 'this') Object.assign(request as object, { startVersions: [], commitVersions: [] });
-      return send();
-    });
-    const db = clientOf(cluster, 'writer', { through: (inner) => together(counting(inner)) });
-    await cluster.run(db.transaction((tx) => tx.getMany(['a', 'z'])));
-    const names = [...'01234567'];
-    await cluster.run(Promise.all(names.map((name) => write(db, [`a${name}`, `z${name}`], name))));
-    await cluster.run(db.close());
-    expect(sent).toBe(commits);
+test('eight transactions end their locks with two requests', async () => {
+  await using cluster = await twoRegions();
+  let allAnswered: Promise<void> | undefined;
+  let sent = 0;
+  const together = intercepting('KvPrewrite', async (send) => {
+    allAnswered ??= cluster.clock.timers.sleep(300);
+    return (await Promise.all([send(), allAnswered]))[0];
+  });
+  const counting = intercepting('KvCommit', (send, count) => {
+    sent = count;
+    return send();
+  });
+  const db = clientOf(cluster, 'writer', { through: (inner) => together(counting(inner)) });
+  await cluster.run(db.transaction((tx) => tx.getMany(['a', 'z'])));
+  const names = [...'01234567'];
+  await cluster.run(Promise.all(names.map((name) => write(db, [`a${name}`, `z${name}`], name))));
+  await cluster.run(db.close());
+  expect(sent).toBe(2);
 
-    let locksMet = 0;
-    const through = intercepting('KvCheckTxnStatus', (send, count) => {
-      locksMet = count;
-      return send();
-    });
-    const keys = [...names.map((name) => `a${name}`), ...names.map((name) => `z${name}`)];
-    const values = await cluster.run(clientOf(cluster, 'reader', { through }).transaction((tx) => tx.getMany(keys)));
-    expect({ values, locksMet }).toEqual({ values: [...names, ...names], locksMet: 0 });
-  },
-);
+  let locksMet = 0;
+  const through = intercepting('KvCheckTxnStatus', (send, count) => {
+    locksMet = count;
+    return send();
+  });
+  const keys = [...names.map((name) => `a${name}`), ...names.map((name) => `z${name}`)];
+  const values = await cluster.run(clientOf(cluster, 'reader', { through }).transaction((tx) => tx.getMany(keys)));
+  expect({ values, locksMet }).toEqual({ values: [...names, ...names], locksMet: 0 });
+});
 
 test.each([
   { lockedMs: 60, asksAgain: false },

@@ -4,12 +4,8 @@ import { BoundsError, clusterKeyOf, type IncrementOptions } from '@flotilla/tran
 import { expect, test } from 'vitest';
 import { intercepting, lostAnswer } from './faulty-channels.ts';
 
-/** A store before release 0.7 passes over this field. `going-back.long.test.ts` of the package `flotilla` runs the real program. */
-const dropBounds = (request: unknown) => Object.assign(request as object, { bounds: undefined });
-
 test.each([
   'at the leader',
-  'at a leader of an earlier release',
   'with an index',
   'with an index in another region',
   'with structured values',
@@ -17,11 +13,7 @@ test.each([
 ] as const)('concurrent increments stop at their bounds %s', async (way) => {
   await using cluster = await TestCluster.start(1);
   if (way === 'with an index in another region') await cluster.orders.split(clusterKeyOf(indexRowsPrefix('stock')));
-  const through = intercepting('KvWriteEntry', (send, _count, request) => {
-    if (way === 'at a leader of an earlier release') dropBounds(request);
-    return send();
-  });
-  const [one, other] = ['one', 'other'].map((name) => cluster.createTransactionClient(name, { through }));
+  const [one, other] = ['one', 'other'].map((name) => cluster.createTransactionClient(name));
   const stockOf = (db = one!) =>
     db.collection('stock', { values: way === 'with structured values' ? 'structured' : 'json' });
   if (way.startsWith('with an index')) await cluster.run(stockOf().createIndex('name', { on: 'name' }));
@@ -43,24 +35,16 @@ test.each([
   expect(await cluster.run(stockOf().getEntry('rope'))).toMatchObject({ value: 0, expiresAt: full?.expiresAt });
 });
 
-test.each([
-  { copy: 'no copy', earlierAt: 0 },
-  { copy: 'the first copy', earlierAt: 1 },
-  { copy: 'the repetition', earlierAt: 2 },
-])(
-  'an increment up to its bound whose answer is lost counts once, if $copy meets an earlier release',
-  async ({ earlierAt }) => {
-    await using cluster = await TestCluster.start(1);
-    const through = intercepting('KvWriteEntry', async (send, count, request) => {
-      if (count === earlierAt) dropBounds(request);
-      const outcome = await send();
-      return count === 1 ? lostAnswer : outcome;
-    });
-    const seats = cluster.createTransactionClient('client', { through }).collection('seats');
-    expect(await cluster.run(seats.increment('taken', 1, { max: 1 }))).toBe(1);
-    expect(await cluster.run(seats.get('taken'))).toBe(1);
-  },
-);
+test('an increment up to its bound whose answer is lost counts once', async () => {
+  await using cluster = await TestCluster.start(1);
+  const through = intercepting('KvWriteEntry', async (send, count) => {
+    const outcome = await send();
+    return count === 1 ? lostAnswer : outcome;
+  });
+  const seats = cluster.createTransactionClient('client', { through }).collection('seats');
+  expect(await cluster.run(seats.increment('taken', 1, { max: 1 }))).toBe(1);
+  expect(await cluster.run(seats.get('taken'))).toBe(1);
+});
 
 test('a refusal rolls its transaction back, unless the function catches it', async () => {
   await using cluster = await TestCluster.start(1);

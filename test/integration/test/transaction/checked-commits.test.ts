@@ -260,7 +260,7 @@ describe.each([
     expect(methods).toContain('KvValidateReads');
   });
 
-  test('is judged by the client where a store ignores the reads, as release 0.7 does', async () => {
+  test('is judged by the client where a leader has not checked the reads', async () => {
     await using cluster = await TestCluster.start(1);
     const through = intercepting('KvPrewrite', (send, _count, request) => {
       expect(request).toMatchObject({ reads: { keys: [Buffer.from('a')] } });

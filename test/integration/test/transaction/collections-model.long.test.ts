@@ -1,6 +1,6 @@
 // Random calls of a collection are compared with a plain map, in virtual time, over a cluster whose regions split meanwhile.
 import { dataRange, userKey } from '@flotilla/engine';
-import { flotillapb, kvrpcpb, metapb } from '@flotilla/protocol';
+import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
 import { errorOf, headerOf, mergeCommand, TestCluster, type TestNode } from '@flotilla/test-harness';
@@ -148,17 +148,6 @@ test('a watch whose history is collected gives a reset, the entries, and current
     { type: 'put', key: 'b' },
     { type: 'current' },
   ]);
-});
-
-test('collections are refused while the cluster has a store of an earlier version', async () => {
-  await using cluster = await TestCluster.start(1);
-  cluster.scheduler.putStore(metapb.Store.create({ id: 99, address: 'old:7410', state: 0 }));
-  const db = cluster.createTransactionClient('client');
-  const refusal = { code: 'unsupported', message: expect.stringContaining('older nodes: store 99 at old:7410') };
-  await expect(cluster.run(db.collection('items').put('a', 1))).rejects.toMatchObject(refusal);
-  await expect(
-    cluster.run(db.transaction(async (tx) => tx.in(db.collection('items')).put('a', 1))),
-  ).rejects.toMatchObject(refusal);
 });
 
 test('a key whose records a restore has written expires without being read', async () => {

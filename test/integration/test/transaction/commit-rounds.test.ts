@@ -1,6 +1,6 @@
 import { eraftpb } from '@flotilla/protocol';
 import { TestCluster } from '@flotilla/test-harness';
-import { clusterKeyOf, createTransactionClient } from '@flotilla/transaction';
+import { clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { intercepting } from './faulty-channels.ts';
 import { clientOf } from './text-client.ts';
@@ -73,38 +73,7 @@ test.each([
   expect(requests).toBe(1);
 });
 
-test('a client sends no wider commit to a node that has gone back to release 0.4', async () => {
-  await using cluster = await TestCluster.start(1);
-  let mostKeys = 0;
-  let connectionChanges = 0;
-  const counting = intercepting('KvPrewrite', (send, _count, request) => {
-    mostKeys = Math.max(mostKeys, (request as { mutations: unknown[] }).mutations.length);
-    return send();
-  });
-  const through: typeof counting = (inner) =>
-    Object.defineProperty(counting(inner), 'connectionChanges', { get: () => connectionChanges });
-  const options = cluster.transactionClientOptions('client', { through });
-  const client = createTransactionClient(options);
-  const mostKeysOfCommit = async (): Promise<number> => {
-    mostKeys = 0;
-    await cluster.run(
-      client.transaction(async (tx) => {
-        for (let key = 0; key < 2_000; key += 1) tx.put(String(key), 'x');
-      }),
-    );
-    await cluster.sleep(1_000);
-    return mostKeys;
-  };
-  await mostKeysOfCommit();
-  expect(await mostKeysOfCommit()).toBe(2_000);
-  const stores = await cluster.run(options.schedulerClient.getAllStores());
-  options.schedulerClient.getAllStores = async () =>
-    stores.map((store) => ({ ...store, binaryVersion: undefined, readyVersion: undefined }));
-  connectionChanges += 1;
-  expect([await mostKeysOfCommit(), await mostKeysOfCommit()]).toEqual([256, 256]);
-});
-
-test('a client that has used no collection learns that the stores take 1,000 keys in one request', async () => {
+test('the first commit of a client takes 1,000 keys in one request', async () => {
   await using cluster = await TestCluster.start(1);
   let requests = 0;
   const through = intercepting('', (send) => {

@@ -1,11 +1,11 @@
-import { metapb } from '@flotilla/protocol';
+import { indexRowsPrefix } from '@flotilla/region';
 import { TestCluster, type TransactionClientPlan } from '@flotilla/test-harness';
+import { clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { intercepting } from './faulty-channels.ts';
 
-/** Leaves the deletions to transactions. */
-const addEarlierStore = (cluster: TestCluster) =>
-  cluster.scheduler.putStore(metapb.Store.create({ id: 99, address: 'old:7410', state: 0, readyVersion: 7 }));
+/** Rows in another region than their entries leave the deletions to transactions. */
+const splitOffRows = (cluster: TestCluster) => cluster.orders.split(clusterKeyOf(indexRowsPrefix('notes')));
 
 /** Forty entries of one tenant, and their index in another client. */
 async function filled(cluster: TestCluster, plan: TransactionClientPlan) {
@@ -20,14 +20,17 @@ test.each(['KvClearEntries', 'KvPrewrite'])(
   'entries that leave the range before a %s stay, and those that move within it go',
   async (call) => {
     await using cluster = await TestCluster.start(1);
-    if (call === 'KvPrewrite') addEarlierStore(cluster);
-    const through = intercepting(call, async (send, count) => {
-      if (count > 1) return send();
+    if (call === 'KvPrewrite') await splitOffRows(cluster);
+    const change = async () => {
       // One of each pair is in the piece that is about to commit.
       for (const key of ['0', '30']) await notes.put(key, { tenant: 'other', rank: 0 });
       for (const key of ['1', '31', 'new']) await notes.put(key, { tenant: 'acme', rank: -1 });
       for (const key of ['2', '32']) await notes.delete(key);
-      return send();
+    };
+    let changing: Promise<void> | undefined;
+    const through = intercepting(call, (send) => {
+      changing ??= change();
+      return changing.then(send);
     });
     const { index, notes } = await filled(cluster, { through });
     expect(await cluster.run(index.clear('acme'))).toBe(36);
@@ -38,7 +41,7 @@ test.each(['KvClearEntries', 'KvPrewrite'])(
 
 test('a clear that was given up leaves the rest to the next, in pieces that fit a transaction', async () => {
   await using cluster = await TestCluster.start(1);
-  addEarlierStore(cluster);
+  await splitOffRows(cluster);
   const controller = new AbortController();
   const through = intercepting('KvPrewrite', (send, count) => send().finally(() => count === 3 && controller.abort()));
   const { index, notes } = await filled(cluster, { through, config: { maxTransactionKeys: 10 } });

@@ -1,6 +1,6 @@
 // The rows of an index come a page at a time, and go by their range.
 import { dataRange } from '@flotilla/engine';
-import { type kvrpcpb, metapb } from '@flotilla/protocol';
+import type { kvrpcpb } from '@flotilla/protocol';
 import { indexJobKey, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
 import { TestCluster, type TestNode } from '@flotilla/test-harness';
@@ -121,15 +121,6 @@ test.each([
   expect([await cluster.run(users.indexes()), await storedRows(cluster)]).toEqual([[], 0]);
 });
 
-test('a build goes on in transactions when a node has gone back to release 0.7', async () => {
-  await using cluster = await TestCluster.start(1);
-  const cause = Object.assign(new Error('unknown'), { code: 12 });
-  const through = intercepting('KvFillRows', async () => ({ type: 'refused', isInvalid: false, cause }));
-  const users = cluster.createTransactionClient('client', { through }).collection('users');
-  await cluster.run(users.batch(puts(20)).then(() => users.createIndex('team', { on: 'team' })));
-  expect(await cluster.run(users.checkIndex('team'))).toMatchObject({ indexed: 20, faults: [] });
-});
-
 /** An index whose rows lie in two regions, and have old versions, long values and expiries. */
 async function droppable(cluster: TestCluster) {
   const db = cluster.createTransactionClient('client');
@@ -203,17 +194,6 @@ test('a store rests while rows wait for the garbage collection, and still finish
   await expect(cluster.run(building)).rejects.toMatchObject({ code: 'cancelled' });
   await cluster.sleep(15_000);
   expect([await cluster.run(users.by('email').count()), scan.mock.calls.length > 0]).toEqual([21, true]);
-});
-
-test('beside a node of release 0.7, dropIndex deletes the rows itself', async () => {
-  await using cluster = await TestCluster.start(1);
-  cluster.scheduler.putStore(metapb.Store.create({ id: 99, address: 'old:7410', state: 0, readyVersion: 7 }));
-  const { users } = await droppable(cluster);
-  await cluster.run(users.dropIndex('team'));
-  await collect(cluster, 'collector', {
-    through: intercepting('KvRemoveRows', () => Promise.reject(new Error('unknown'))),
-  });
-  expect(await storedRows(cluster)).toBe(0);
 });
 
 test('a purge removes the rows of a dropped index, which have the fields of erased entries', async () => {

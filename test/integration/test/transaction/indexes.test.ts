@@ -1,5 +1,5 @@
 // What indexes need from a cluster: stores that refuse other writers in every region, and that finish a build.
-import { flotillapb, kvrpcpb, metapb } from '@flotilla/protocol';
+import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import { TestCluster, type TestNode } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
@@ -128,30 +128,6 @@ test('the check finds the entries and the rows that a writer has got wrong', asy
       { type: 'stray', key: 'ada' },
     ],
   });
-});
-
-test('an index is refused while the cluster has a store of an earlier version', async () => {
-  await using cluster = await TestCluster.start(1);
-  cluster.scheduler.putStore(metapb.Store.create({ id: 99, address: 'old:7410', state: 0, hasCollections: true }));
-  const users = cluster.createTransactionClient('client').collection('users');
-  await expect(cluster.run(users.createIndex('email', { on: 'email' }))).rejects.toMatchObject({
-    code: 'unsupported',
-    message: expect.stringMatching(/^indexes need .* store 99 at old:7410$/),
-  });
-  expect(await cluster.run(users.indexes())).toEqual([]);
-});
-
-test('only a plain index is created while the cluster has a store of release 0.4', async () => {
-  await using cluster = await TestCluster.start(1);
-  const ofRelease4 = { hasCollections: true, hasIndexes: true, hasHistoryFamily: true };
-  cluster.scheduler.putStore(metapb.Store.create({ id: 99, address: 'old:7410', state: 0, ...ofRelease4 }));
-  const users = cluster.createTransactionClient('client').collection('users');
-  await expect(cluster.run(users.createIndex('email', { on: 'email', where: { gone: null } }))).rejects.toMatchObject({
-    code: 'unsupported',
-    message: expect.stringMatching(/^indexes with .* need release 0\.5 .* store 99 at old:7410$/),
-  });
-  await cluster.run(users.createIndex('email', { on: { path: 'email', ignoreCase: false }, where: {} }));
-  expect(await cluster.run(users.indexes())).toEqual([{ name: 'email', on: ['email'], unique: false, state: 'ready' }]);
 });
 
 test('in a transaction, own and stored entries that share a unique field sort by their keys', async () => {

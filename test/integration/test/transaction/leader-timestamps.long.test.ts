@@ -113,21 +113,6 @@ test('a client brings its own timestamps to a leader that gets none', async () =
   await cluster.run(useEverything(cluster.createTransactionClient('client')));
 });
 
-test.each(['KvWriteEntry', 'KvPrewrite', 'KvScan'])(
-  'a client goes on after a store of 0.4 has refused its %s',
-  async (method) => {
-    await using cluster = await indexedCluster(2);
-    let refusals = 0;
-    const through = intercepting(method, async (send, _count, request) => {
-      if (!Object.values(request as object).includes(leaderTimestamp)) return send();
-      refusals += 1;
-      return { type: 'refused', isInvalid: true, cause: new Error('version: must be a timestamp of the scheduler') };
-    });
-    await cluster.run(useEverything(cluster.createTransactionClient('client', { through })));
-    expect(refusals).toBeOneOf([1, 2]);
-  },
-);
-
 test('a write with an old name lies outside a snapshot that was taken before its call', async () => {
   await using cluster = await indexedCluster(1);
   const db = cluster.createTransactionClient('client');

@@ -1,6 +1,6 @@
 // `clear` by the leaders, compared with a plain map, and beside the faults that its requests can meet.
 import { dataRange } from '@flotilla/engine';
-import { flotillapb, type kvrpcpb, metapb } from '@flotilla/protocol';
+import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
 import { ProtocolClient, TestCluster, type TestNode, userOf } from '@flotilla/test-harness';
@@ -34,7 +34,7 @@ function counting(name: string) {
 
 const cases = [1, 2, 3].flatMap((seed) =>
   (['none', 'three'] as const).flatMap((indexes) =>
-    (['one region', 'splits', 'release 0.7'] as const).map((layout) => ({ seed, indexes, layout })),
+    (['one region', 'splits'] as const).map((layout) => ({ seed, indexes, layout })),
   ),
 );
 
@@ -43,8 +43,6 @@ test.each(cases)(
   async ({ indexes, layout, seed }) => {
     const transactionLimits = seed === 1 ? {} : { clearedPerRequest: 3 * seed, rowBytesPerStep: 4_000 * seed };
     await using cluster = await TestCluster.start(1, { seed, transactionLimits });
-    if (layout === 'release 0.7')
-      cluster.scheduler.putStore(metapb.Store.create({ id: 99, address: 'old:7410', state: 0, readyVersion: 7 }));
     const random = createSeededRandom(seed);
     const db = cluster.createTransactionClient('client');
     const notes = db.collection<Note>('notes');
@@ -161,17 +159,6 @@ test('an entry that changes before the transaction for its page stays', async ()
   await cluster.run(eraser.indexes());
   expect(await cluster.run(eraser.clear({ where: { team: 0 } }))).toBe(1);
   expect(await cluster.run(notes.checkIndex('team'))).toMatchObject({ entries: 5, faults: [] });
-});
-
-test('a clear goes on in the former way when a node has gone back to release 0.7', async () => {
-  await using cluster = await TestCluster.start(1, { transactionLimits: { clearedPerRequest: 2 } });
-  const cause = Object.assign(new Error('unknown'), { code: 12 });
-  const through = intercepting('KvClearEntries', async (send, count) =>
-    count === 1 ? send() : { type: 'refused', isInvalid: false, cause },
-  );
-  const notes = cluster.createTransactionClient('client', { through }).collection<Note>('notes');
-  await cluster.run(notes.batch(puts(9)));
-  expect([await cluster.run(notes.clear({ where: { team: 0 } })), await cluster.run(notes.count())]).toEqual([3, 6]);
 });
 
 test("under a program's own codec the client checks the condition", async () => {

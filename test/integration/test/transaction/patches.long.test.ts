@@ -38,10 +38,10 @@ const codec = {
   decode: (bytes: Buffer): Total => JSON.parse(`${bytes.subarray(1)}`),
 };
 
-/** A store of release 0.7 refuses the operation that it does not know. */
-const asRelease07 = intercepting('KvPrewrite', (send, _count, request) => {
+/** A store of release 0.8 takes a patch of the present form for a malformed one. */
+const asRelease08 = intercepting('KvPrewrite', (send, _count, request) => {
   const { mutations } = request as kvrpcpb.PrewriteRequest;
-  for (const one of mutations) Object.assign(one, { seenAt: undefined }, one.op === kvrpcpb.Op.Patch && { op: 29 });
+  for (const one of mutations) if (one.op === kvrpcpb.Op.Patch) Object.assign(one, { value: Buffer.of(0) });
   return send();
 });
 
@@ -54,8 +54,8 @@ const ways = {
   'with structured values': { options: { values: 'structured' } },
   'under a schema': { options: { values: belowHundred } },
   'with a codec': { options: { values: codec } },
-  'at a leader of release 0.7': { through: asRelease07 },
-  'at a leader of release 0.7, with an index': { through: asRelease07, hasIndex: true, knowsIndex: true },
+  'at a leader of release 0.8': { through: asRelease08 },
+  'at a leader of release 0.8, with an index': { through: asRelease08, hasIndex: true, knowsIndex: true },
   'under snapshot isolation': { isolation: snapshot },
   'when they read a range': { scans: true },
   'under snapshot isolation, in two regions': { isolation: snapshot, cut: collectionPrefix('totals') },
@@ -67,7 +67,7 @@ interface Way {
   readonly hasIndex?: boolean;
   readonly knowsIndex?: boolean;
   readonly options?: object;
-  readonly through?: typeof asRelease07;
+  readonly through?: typeof asRelease08;
   readonly isolation?: typeof snapshot;
   readonly scans?: boolean;
 }
@@ -263,29 +263,6 @@ describe('a patch counts once', () => {
     await cluster.run(late());
     expect(await cluster.run(totalsOf(db).get('all'))).toEqual({ cents: 0 });
   });
-
-  test.each([true, false])(
-    'as a single write whose node goes back to 0.7, if its first copy arrives: %s',
-    async (arrives) => {
-      await using cluster = await TestCluster.start(1);
-      const other = cluster.createTransactionClient('other');
-      const through = intercepting('KvWriteEntry', async (send, count, request) => {
-        if (count === 1) {
-          if (arrives) await send();
-          await totalsOf(other).patch('all', { increment: { cents: 10 } });
-          return lostAnswer;
-        }
-        if ((request as kvrpcpb.WriteEntryRequest).op === kvrpcpb.EntryOp.PatchEntry)
-          Object.assign(request as object, { op: 29 });
-        return send();
-      });
-      const db = cluster.createTransactionClient('client', { through });
-      expect(await cluster.run(totalsOf(db).patch('all', { increment: { cents: 1 } }))).toEqual({
-        cents: arrives ? 1 : 11,
-      });
-      expect(await cluster.run(totalsOf(db).get('all'))).toEqual({ cents: 11 });
-    },
-  );
 
   test('as a single write, whose repetition gives the value that it has made', async () => {
     await using cluster = await TestCluster.start(1);

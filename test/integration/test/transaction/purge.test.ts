@@ -152,13 +152,3 @@ test('a replica that answers the client, but is cut off from its leader, makes a
   await cluster.put('key', 'value');
   await expect(purged(cluster)).rejects.toThrow(`on store ${node.storeId} lags behind`);
 });
-
-test('a store of release 0.6 makes a purge fail', async () => {
-  await using cluster = await TestCluster.start(2);
-  const [first, second] = cluster.scheduler.getAllStores();
-  Object.assign(cluster.scheduler, { getAllStores: () => [first, { ...second, binaryVersion: 6, readyVersion: 6 }] });
-  await expect(purged(cluster)).rejects.toMatchObject({
-    code: 'unsupported',
-    message: expect.stringContaining('release 0.7'),
-  });
-});

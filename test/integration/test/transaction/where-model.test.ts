@@ -180,9 +180,9 @@ async function filled(cluster: TestCluster, random: Random, size: number, plan: 
 }
 
 test.each([
-  { seed: 1, size: 90, rounds: 4, version: 8 },
-  { seed: 2, size: 90, rounds: 3, version: 7 },
-  { seed: 3, size: 1_500, rounds: 1, version: 8 },
+  { seed: 1, size: 90, rounds: 4, version: 9 },
+  { seed: 2, size: 90, rounds: 3, version: 8 },
+  { seed: 3, size: 1_500, rounds: 1, version: 9 },
 ])(
   'conditions and totals follow a model ($size entries, cluster version $version)',
   async ({ rounds, seed, size, version }) => {
@@ -217,7 +217,7 @@ test.each([
       }
     };
     await cluster.run(run());
-    expect(traffic.methods.has('KvPass')).toBe(version === 8);
+    expect(traffic.methods.has('KvPass')).toBe(true);
   },
 );
 

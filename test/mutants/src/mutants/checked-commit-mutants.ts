@@ -55,13 +55,4 @@ export const checkedCommitMutants: readonly Mutant[] = [
       { module: 'txn-client/checked-reads', find: 'holdsRange(region, range)', replace: 'true' },
     ],
   },
-  {
-    id: 'reads-sent-to-be-ignored',
-    description: 'a client lets a store commit at once that knows nothing of the reads',
-    profile: 'scenes',
-    edits: [
-      { module: 'txn-client/prewriter', find: 'isWhole && reads === undefined', replace: 'isWhole' },
-      { module: 'server/access/transaction-fields', find: 'tryOnePc || useAsyncCommit', replace: 'false' },
-    ],
-  },
 ];

@@ -32,9 +32,7 @@ export function incrementWithinBounds(caller: Caller, key: string): Promise<unkn
       caller.transact((tx) => add(tx.in(counters), beginRun)),
     );
   }
-  return caller.call({ ...intent, view: { type: 'key' }, takesLocks: !scene.leadersKnowBounds }, (beginRun) =>
-    add(counters, beginRun),
-  );
+  return caller.call({ ...intent, view: { type: 'key' } }, (beginRun) => add(counters, beginRun));
 }
 
 /** The bounds lie a few steps above the greatest acknowledged sum, so that the outcome depends on the increments beside this one. */

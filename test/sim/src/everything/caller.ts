@@ -46,10 +46,6 @@ export class Scene {
   readonly indexes: readonly IndexModel[];
   /** Whether old versions may be collected. */
   collects = false;
-  /** Whether watches may ask for previous values, which release 0.4 lacks. */
-  hasPreviousValues = true;
-  /** Whether leaders know the bounds of increments. With an earlier release, such an increment is a transaction. */
-  leadersKnowBounds = true;
   #lastId = 0;
 
   constructor(plan: EverythingPlan, history: History, timers: Pick<Timers, 'sleep'>) {

@@ -17,7 +17,6 @@ import type { Caller } from './caller.ts';
 import { checkProgress } from './check-progress.ts';
 import { Collector } from './collector.ts';
 import { DistantOracle } from './distant-oracle.ts';
-import { GoingBack } from './going-back.ts';
 import { Purger } from './purger.ts';
 import { readCalls } from './read-calls.ts';
 import { drawSimulatedPlan, type Extra, type SimulatedPlan } from './simulated-plan.ts';
@@ -51,7 +50,6 @@ class EverythingUsers implements SimulationExtension {
   #oracle!: DistantOracle;
   #workload: Workload | undefined;
   #archive: SimulatedArchive | undefined;
-  #goingBack: GoingBack | undefined;
   #purger: Purger | undefined;
   #mortal: { readonly life: Life; readonly caller: Caller } | undefined;
   #lives = 0;
@@ -81,13 +79,6 @@ class EverythingUsers implements SimulationExtension {
     this.#oracle = new DistantOracle(cluster);
     this.#workload = new Workload(plan, this.#stage);
     this.#workload.scene.collects = extras.has('garbage collection');
-    if (extras.has('going back')) {
-      this.#goingBack = new GoingBack(cluster);
-      this.#stage.through = this.#goingBack.through;
-      this.#workload.scene.hasPreviousValues = false;
-      this.#workload.scene.leadersKnowBounds = false;
-      await cluster.run(this.#goingBack.prepare(this.#stage), limitMs);
-    }
     await cluster.run(this.#workload.prepare(), limitMs);
     if (plan.features.has('archive')) await cluster.run(this.#startArchive(), limitMs);
   }
@@ -127,7 +118,6 @@ class EverythingUsers implements SimulationExtension {
       repeat('dying client', 100, (random) => this.#actOrDie(workload, random)),
       repeat('oracle restarts', 1_500, () => stage.oracle?.restartRapidly()),
       repeat('lagging replica', 300, () => stage.letReplicaLag()),
-      this.#goingBack?.strikeWithin(plan.busyMs),
     ]);
     this.#oracle.overtake = undefined;
     this.#mortal?.life.die();
@@ -145,9 +135,6 @@ class EverythingUsers implements SimulationExtension {
     }
     Object.assign(this.counts, floods.counts);
     await cluster.run(workload.finish(), limitMs);
-    const { blockade, hasFaults } = this.#plan.workload;
-    if (this.#goingBack !== undefined)
-      await cluster.run(this.#goingBack.check(hasFaults || blockade === 'scheduler'), limitMs);
     const hasTrueClocks =
       this.#plan.workload.clocks === 'true' && !plan.active.has('clockJumps') && !plan.active.has('clockDrift');
     if (this.#archive !== undefined) await this.#readArchive(this.#archive, workload, hasTrueClocks);
@@ -158,9 +145,7 @@ class EverythingUsers implements SimulationExtension {
       workload.scene.history.outages.push({ need: 'calm', fromMs: 0, toMs: patience.soonMs });
     Object.assign(this.counts, workload.judge({ ...patience, hasTrueClocks }));
     this.#oracle.check(workload.scene.history.changes);
-    // Release 0.4 lacks the rule for contention.
-    if (this.#goingBack === undefined && !plan.active.has('slowDisk'))
-      Object.assign(this.counts, await checkProgress(cluster, this.#stage));
+    if (!plan.active.has('slowDisk')) Object.assign(this.counts, await checkProgress(cluster, this.#stage));
     await cluster.run(Promise.all(this.#stage.clients.map((client) => client.close())), limitMs);
   }
 

@@ -30,9 +30,9 @@ export class Follower {
     return this.#ended;
   }
 
-  async #follow({ client, items, random, scene: { hasPreviousValues, history } }: Caller): Promise<void> {
+  async #follow({ client, items, random, scene: { history } }: Caller): Promise<void> {
     const [gapStart, gapEnd] = this.#gap;
-    const previous = random.fraction() < 0.5 && hasPreviousValues;
+    const previous = random.fraction() < 0.5;
     const watch: Watch = {
       client: client.name,
       ranges: [

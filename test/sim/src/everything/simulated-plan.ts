@@ -1,7 +1,6 @@
 import { createSeededRandom } from '@flotilla/runtime';
 import { oneOf, someOf } from '../draws.ts';
 import { drawsGrowth, withGrowth } from '../growing-regions.ts';
-import { indexModelsOf, plainIndexes } from '../index-models.ts';
 import { type Disturbance, describePlan, drawPlan, profiles, type SimulationPlan } from '../plan.ts';
 import { describeEverythingPlan, drawEverythingPlan, type EverythingPlan, rushPeriodOf } from './everything-plan.ts';
 
@@ -16,8 +15,7 @@ export type Extra =
   | 'oracle restarts'
   | 'overtaking reads'
   | 'new clients'
-  | 'lagging replica'
-  | 'going back';
+  | 'lagging replica';
 
 /** A seed of the profile `everything` in the simulation. */
 export interface SimulatedPlan {
@@ -68,11 +66,8 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
     1,
   );
   const isSole = workload.blockade !== 'region' && workload.blockade !== 'majority' && random.fraction() < 0.3;
-  if (isSole && canGoBack(workload) && random.fork('going back').fraction() < 0.7) extras.add('going back');
-  if (extras.has('garbage collection') && !extras.has('going back') && random.fork('purged').fraction() < 0.5)
-    extras.add('purges');
-  // The clients of a flood would not notice that their node has gone back.
-  const isFlooded = workload.hasFaults && !extras.has('going back') && random.fork('floods').fraction() < 0.25;
+  if (extras.has('garbage collection') && random.fork('purged').fraction() < 0.5) extras.add('purges');
+  const isFlooded = workload.hasFaults && random.fork('floods').fraction() < 0.25;
   const busyMs = random.integer(1_000, 1_500) * (workload.hasFaults || extras.has('reshaping') ? 3 : 1);
   const cluster = {
     ...plan,
@@ -90,12 +85,6 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
     config: { ...plan.config, regionHeartbeatIntervalMs: 300 },
   };
   return { workload, cluster: withGrowth(cluster), extras };
-}
-
-/** Release 0.4 has neither archives nor indexes with options, and its reads with `maxStaleMs` need the scheduler. */
-function canGoBack({ blockade, features, seed }: EverythingPlan): boolean {
-  const hasOptions = (features.has('indexes') || features.has('builds')) && indexModelsOf(seed) !== plainIndexes;
-  return !hasOptions && !features.has('archive') && !(features.has('nearby') && blockade === 'scheduler');
 }
 
 /** A plan in one line, for people. */

@@ -1,7 +1,7 @@
 import { eraftpb, type metapb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import type { Random, SimulatedRuntime, Timers } from '@flotilla/runtime';
-import type { TestCluster, TransactionClientPlan } from '@flotilla/test-harness';
+import type { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf, type TransactionClient } from '@flotilla/transaction';
 import { oneOf } from '../draws.ts';
 import type { RestartingOracle } from '../queues/restarting-oracle.ts';
@@ -22,8 +22,6 @@ export class SimulatedStage implements Stage, WallClocks {
   readonly clients: TransactionClient<Uint8Array>[] = [];
   /** The real oracle, in the seeds that have it. */
   oracle: RestartingOracle | undefined;
-  /** What stands between the clients and their connections, in the seeds that have such a fault. */
-  through: TransactionClientPlan['through'];
   readonly #cluster: TestCluster;
   readonly #random: Random;
   readonly #runtimes = new Map<string, SimulatedRuntime>();
@@ -65,7 +63,7 @@ export class SimulatedStage implements Stage, WallClocks {
       leaderTimestamps: random.fraction() < 0.9,
     };
     const routing = { retryMaxMs: 300, ...(this.#callsAtOnce !== undefined && { callsAtOnce: this.#callsAtOnce }) };
-    const database = this.#cluster.createTransactionClient(name, { runtime, config, routing, through: this.through });
+    const database = this.#cluster.createTransactionClient(name, { runtime, config, routing });
     this.#runtimes.set(name, runtime);
     this.clients.push(database);
     return { name, database };

@@ -26,8 +26,8 @@ export class Watcher {
     return this.ended;
   }
 
-  async #watch({ client, items, random, scene: { hasPreviousValues, history } }: Caller): Promise<void> {
-    const [after, previous] = [this.version, random.fraction() < 0.5 && hasPreviousValues];
+  async #watch({ client, items, random, scene: { history } }: Caller): Promise<void> {
+    const [after, previous] = [this.version, random.fraction() < 0.5];
     const watch: Watch = {
       client: client.name,
       ranges: [allItems],

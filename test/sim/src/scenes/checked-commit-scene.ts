@@ -1,11 +1,9 @@
 // A scene in which serializable transactions commit within the same milliseconds as the writes that they must not overlook.
 
-import { tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import type { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf, type TransactionError } from '@flotilla/transaction';
-import { withAttempts } from '../attempts.ts';
 import { oneOf } from '../draws.ts';
 import { requireEqual, type Scene } from './scene.ts';
 
@@ -25,7 +23,7 @@ interface Seat {
 
 /**
  * In each round some callers add an entry each. A serializable transaction stores there how many entries of the round it has seen, and that has
- * to be the number of those with an earlier version. Stores ignore the reads of the first client's commits, as release 0.7 does.
+ * to be the number of those with an earlier version.
  */
 export const racingCheckedCommits: Scene = {
   description:
@@ -35,9 +33,7 @@ export const racingCheckedCommits: Scene = {
     delayTimestamps(cluster, random);
     await cluster.orders.split(clusterKeyOf(collectionPrefix('zone')));
     cluster.network.clientFaults = { ...cluster.network.clientFaults, minDelayMs: 0, maxDelayMs: 2 };
-    const clients = callers.map((caller) =>
-      cluster.createTransactionClient(`caller ${caller}`, caller === 0 ? { through: withoutReads } : {}),
-    );
+    const clients = callers.map((caller) => cluster.createTransactionClient(`caller ${caller}`));
     const clientOf = (caller: number) => clients[caller] as (typeof clients)[number];
     const seatsOf = (caller: number) => clientOf(caller).collection<Seat>('seats');
     for (let round = 0; round < rounds; round += 1) {
@@ -93,8 +89,3 @@ function delayTimestamps({ clock, scheduler }: TestCluster, random: Random): voi
 function unlessConflict(error: TransactionError): void {
   if (error.code !== 'conflict') throw error;
 }
-
-const withoutReads = withAttempts((inner) => (storeId, method, request, ...rest) => {
-  const sent = method.path === tinykvpb.TinyKv.kvPrewrite.path ? { ...request, reads: undefined } : request;
-  return inner.attempt(storeId, method, sent, ...rest);
-});
