@@ -30,17 +30,17 @@ const gauges = [
   {
     name: 'flotilla_cluster_tolerated_losses',
     help: 'How many nodes can be lost now, whichever they are, as this node sees it; 0 if it cannot find out.',
-    figureOf: (tolerance?: Tolerance) => tolerance,
+    statOf: (tolerance?: Tolerance) => tolerance,
   },
   {
     name: 'flotilla_cluster_tolerated_host_losses',
     help: 'How many hosts can be lost now with all their nodes, whichever they are; 0 if this node cannot find out.',
-    figureOf: (tolerance?: Tolerance) => tolerance?.hosts,
+    statOf: (tolerance?: Tolerance) => tolerance?.hosts,
   },
   {
     name: 'flotilla_cluster_tolerated_zone_losses',
     help: 'How many zones can be lost now with all their nodes, whichever they are; 0 without zones, or if this node cannot find out.',
-    figureOf: (tolerance?: Tolerance) => tolerance?.zones,
+    statOf: (tolerance?: Tolerance) => tolerance?.zones,
   },
 ] as const;
 
@@ -101,20 +101,20 @@ export class ClusterLook {
     return verdict;
   }
 
-  /** Adds the figures and the findings to a node's metrics. `own` gives the node's own store, which it can judge without the scheduler. */
+  /** Adds the stats and the findings to a node's metrics. `own` gives the node's own store, which it can judge without the scheduler. */
   register(registry: Registry, own?: () => AskedStore): void {
     const collector = new Collector(registry, {
       name: 'cluster',
       runtime: this.#runtime,
       gather: () => this.#judgeForScrape(own),
     });
-    for (const { figureOf, help, name } of gauges) {
+    for (const { statOf, help, name } of gauges) {
       const gauge: Gauge = new Gauge({
         name,
         help,
         registers: [registry],
         collect: async () =>
-          gauge.set(figureOf((await collector.refresh()) ? this.#scraped.tolerance : undefined)?.tolerates ?? 0),
+          gauge.set(statOf((await collector.refresh()) ? this.#scraped.tolerance : undefined)?.tolerates ?? 0),
       });
     }
     registerFindingMetrics(registry, () => collector.refresh().then(() => this.#scraped.findings));

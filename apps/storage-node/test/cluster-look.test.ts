@@ -24,7 +24,7 @@ function factsOfFive(): ToleranceFacts {
   return { stores, members };
 }
 
-test('one look at the cluster gives a scrape the figures of nodes, hosts and zones', async () => {
+test('one look at the cluster gives a scrape the stats of nodes, hosts and zones', async () => {
   const look = new ClusterLook({} as SchedulerLink, new SimulatedWorld(1).createRuntime('node'));
   const facts = vi.spyOn(look, 'facts').mockResolvedValue(factsOfFive());
   const registry = new Registry();

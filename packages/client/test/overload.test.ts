@@ -71,7 +71,7 @@ test.each([
   expect(refused[0]?.error).toMatchObject({ code: 'unavailable', reason: 'overloaded', isRetryable: true });
   expect(refused[0]?.error?.retryAfterMs).toBeGreaterThanOrEqual(100);
   expect(madeIn(ms + 4_000).refused).toEqual([]);
-  expect(admission.figures().refused).toBe(madeIn(0).refused.length);
+  expect(admission.stats().refused).toBe(madeIn(0).refused.length);
 });
 
 test.each([
@@ -88,7 +88,7 @@ test.each([
 test('lasting overload keeps only the calls that can be served, and refuses the others sooner', async () => {
   const { admission, madeIn, offer } = clientOf();
   await offer(10_000, 8_000);
-  expect(admission.figures().waiting).toBeLessThan(250);
+  expect(admission.stats().waiting).toBeLessThan(250);
   const { refused } = madeIn(7_000, 7_800);
   expect(refused.filter(({ tookMs }) => tookMs <= 50).length).toBeGreaterThan(0.9 * refused.length);
 });
@@ -150,7 +150,7 @@ test('a pause of the store is no overload', async () => {
   await world.advance(20);
   store.freeAtMs = 3_000;
   await world.advance(10_000);
-  expect([madeIn(0).served.length, admission.figures().refused]).toEqual([6_000, 0]);
+  expect([madeIn(0).served.length, admission.stats().refused]).toEqual([6_000, 0]);
 });
 
 test('maxWaitMs bounds the wait of a burst too', async () => {

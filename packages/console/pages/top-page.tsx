@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { LoadFigures, LoadOrder, LoadView } from '../src/api/top.ts';
+import type { LoadOrder, LoadStats, LoadView } from '../src/api/top.ts';
 import { Column } from './column.tsx';
 import { Notice } from './notice.tsx';
 import { bytes, delay, rate, span } from './quantity.ts';
@@ -49,7 +49,7 @@ function useLoad(sort: LoadOrder, isPaused: boolean): { readonly view?: LoadView
         ? undefined
         : await get<LoadView>('api/top', { sort }).catch((error: Error) => error);
       if (!isCurrent) return;
-      if (answer instanceof Error) setState((last) => ({ ...last, failure: `No new figures: ${answer.message}` }));
+      if (answer instanceof Error) setState((last) => ({ ...last, failure: `No new stats: ${answer.message}` }));
       else if (answer !== undefined) setState({ view: answer });
       timer = setTimeout(ask, pauseMs);
     };
@@ -70,7 +70,7 @@ function summaryOf({ seconds, total }: LoadView): string {
 /** A column: its title, its cell, and whether that is a number. The first column names the row. */
 type Field<Row> = readonly [title: string, cell: (row: Row) => ComponentChildren, kind?: 'number'];
 
-const figures: readonly Field<LoadFigures>[] = [
+const stats: readonly Field<LoadStats>[] = [
   [
     'Share of time',
     ({ timeShare }) => (
@@ -96,13 +96,13 @@ function Tables({ view }: { readonly view: LoadView }) {
         title="By collection"
         none="No calls."
         rows={view.collections}
-        fields={[['Collection', ({ label }) => label], ...figures]}
+        fields={[['Collection', ({ label }) => label], ...stats]}
       />
       <Table
         title="By client"
         none="No calls."
         rows={view.clients}
-        fields={[['Client', ({ label }) => label], ...figures, ['Mostly in', ({ mostlyIn }) => mostlyIn.join(', ')]]}
+        fields={[['Client', ({ label }) => label], ...stats, ['Mostly in', ({ mostlyIn }) => mostlyIn.join(', ')]]}
       />
       <Table
         title="Busiest keys"

@@ -5,7 +5,7 @@ import type { DatabaseSpace } from './database-space.ts';
 import type { CallMeter } from './front/call-meter.ts';
 import type { MachineAccess } from './machine/machine-access.ts';
 
-/** Where the figures are read. */
+/** Where the stats are read. */
 export interface MetricSources {
   readonly store: MeasuredStore;
   readonly machine: MachineAccess;
@@ -23,7 +23,7 @@ type Family = readonly [
   value: number | readonly Sample[],
 ];
 
-/** The figures that etcd's dashboards and alerts read, in Prometheus' text form. */
+/** The stats that etcd's dashboards and alerts read, in Prometheus' text form. */
 export function renderMetrics(sources: MetricSources): string {
   return [...raftFamilies(sources), ...diskFamilies(sources), ...callFamilies(sources.meter)]
     .map(renderFamily)

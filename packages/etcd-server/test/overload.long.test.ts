@@ -15,7 +15,7 @@ test("a put that finds no room gets etcd's refusal and has no effect, while a le
     admission.tenantOf(admission).enter(demandFor('finishing', 1, 1_000)),
   );
   const put = post('kv/put', { key: 'YQ==', value: 'YQ==' });
-  await until(() => admission.figures().workQueues.writes.waiting === 1);
+  await until(() => admission.stats().workQueues.writes.waiting === 1);
   expect(await post('lease/keepalive', { ID: 7 })).toMatchObject({ result: { TTL: '600' } });
   expect(await put).toMatchObject({ code: 8, message: 'etcdserver: too many requests' });
   for (const ticket of others) ticket.end();

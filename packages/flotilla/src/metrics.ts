@@ -22,7 +22,7 @@ interface Limits {
   readonly timeoutMs?: number | undefined;
 }
 
-/** Each call counts the queues anew, so it waits longer than a node's scrape, which has the figures of the last. */
+/** Each call counts the queues anew, so it waits longer than a node's scrape, which has the stats of the last. */
 const longestQueueWaitMs = 5_000;
 
 const checkOptions = optionCheck<Limits>('metrics', { signal: true, timeoutMs: true });
@@ -46,7 +46,7 @@ export async function readMetrics(database: MeasuredDatabase, options: Limits): 
   const ending = new AbortController();
   const waitMs = Math.min(longestQueueWaitMs, (timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
   registerQueueMetrics(registry, queues, runtime, undefined, { signal: ending.signal, waitMs });
-  if (admissions !== undefined) registerClientMetrics(registry, () => [...admissions].map((one) => one.figures()));
+  if (admissions !== undefined) registerClientMetrics(registry, () => [...admissions].map((one) => one.stats()));
   // The store comes first: queues that cannot be counted, as while a directory has no holder, would merely be left out.
   const ofStore = (await storeMetrics?.(deadline.signal)) ?? '';
   return joinMetrics(ofStore, await untilAborted(registry.metrics(), deadline.signal).finally(() => ending.abort()));

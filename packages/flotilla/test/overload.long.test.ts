@@ -6,7 +6,7 @@ const calls = 3_000;
 
 const opened = async (options: OpenOptions, directory: string) => closedAfterTest(await open(directory, options));
 
-const figureOf = async (database: Database, name: string): Promise<number> =>
+const statOf = async (database: Database, name: string): Promise<number> =>
   Number(new RegExp(`^flotilla_${name}\\S* (\\S+)$`, 'm').exec(await database.metrics())?.[1]);
 
 const kinds: Record<string, (database: Database) => [(key: string) => Promise<unknown>, () => Promise<number>]> = {
@@ -31,8 +31,8 @@ test.each(Object.keys(kinds))('with maxWaitMs, each %s of a burst is done or ref
     expect(error.retryAfterMs).toBeGreaterThan(0);
   }
   expect(await count()).toBe(calls - errors.length);
-  expect(await figureOf(database, 'client_refused_calls_total')).toBeGreaterThanOrEqual(errors.length);
-  expect(await figureOf(database, 'client_waiting_calls')).toBe(0);
+  expect(await statOf(database, 'client_refused_calls_total')).toBeGreaterThanOrEqual(errors.length);
+  expect(await statOf(database, 'client_waiting_calls')).toBe(0);
 });
 
 test('the processes of a shared directory pass its admission', async () => {
@@ -45,7 +45,7 @@ test('the processes of a shared directory pass its admission', async () => {
   );
   await Promise.all(puts);
   expect(await holder.collection('c').count()).toBe(1_600);
-  expect(await figureOf(holder, 'admission_waits_total')).toBeGreaterThan(0);
+  expect(await statOf(holder, 'admission_waits_total')).toBeGreaterThan(0);
 });
 
 test.each([-1, Number.NaN, '500', null])('a maxWaitMs of %j is refused', async (maxWaitMs) => {

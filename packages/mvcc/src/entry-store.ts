@@ -9,7 +9,7 @@ import { clearPage } from './page-clear.ts';
 import type { RegionSteps } from './region-steps.ts';
 import type { SnapshotReads } from './snapshot-reads.ts';
 import { countedPerRequest, resumeKeyOf } from './steps/scan.ts';
-import type { TransactionCounts } from './transaction-figures.ts';
+import type { TransactionCounts } from './transaction-stats.ts';
 import { ChangeReads } from './watch/change-reads.ts';
 import type { FeedUser } from './watch/client-feed.ts';
 import { StoreFeeds } from './watch/store-feeds.ts';

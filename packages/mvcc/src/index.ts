@@ -28,7 +28,7 @@ export type {
   RegionView,
   WriteOutcome,
 } from './region-storage.ts';
-export type { TransactionFigures } from './transaction-figures.ts';
+export type { TransactionStats } from './transaction-stats.ts';
 export { TransactionStore, type TransactionStoreOptions } from './transaction-store.ts';
 export { type Arbiter, type KeyRights, VerifiedResolution } from './verified-resolution.ts';
 export type { FeedUser } from './watch/client-feed.ts';

@@ -21,7 +21,7 @@ import { spanOfRequest, spanOfScan } from './request-span.ts';
 import { SchedulerTime } from './scheduler-time.ts';
 import { type LockQuery, lookUpLocks, scanLocks } from './steps/scan-locks.ts';
 import type { StoreHooks } from './store-hooks.ts';
-import { createShortcutHits, type ShortcutHits } from './transaction-figures.ts';
+import { createShortcutHits, type ShortcutHits } from './transaction-stats.ts';
 
 /** Every answer can tell that the region refused the request. */
 interface Answer {

@@ -12,7 +12,7 @@ import { type Histories, KeyRecords } from './records/key-records.ts';
 import type { KnownKey } from './records/key-state.ts';
 import { RecordChanges } from './records/record-changes.ts';
 import type { RegionView } from './region-storage.ts';
-import type { ShortcutHits } from './transaction-figures.ts';
+import type { ShortcutHits } from './transaction-stats.ts';
 
 /** Checks each write to an entry against its collection's indexes. */
 export interface IndexCheck {

@@ -15,7 +15,7 @@ import type { RegionOutcome, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
 import { spanOfGet, spanOfScan } from './request-span.ts';
 import { readFarBack, readKey } from './steps/read.ts';
-import type { TransactionCounts } from './transaction-figures.ts';
+import type { TransactionCounts } from './transaction-stats.ts';
 import { expiryBoundOf, isExpiredBy, type Scanned, type Scanner, scanHere } from './view-scan.ts';
 
 /** The reads of one request in one region. */

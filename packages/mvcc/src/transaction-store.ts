@@ -38,7 +38,7 @@ import { checkTxnStatus } from './steps/status.ts';
 import { StoreHolders } from './store-holders.ts';
 import type { StoreHooks } from './store-hooks.ts';
 import { StoredSizes } from './stored-sizes.ts';
-import { TransactionCounts, type TransactionFigures } from './transaction-figures.ts';
+import { TransactionCounts, type TransactionStats } from './transaction-stats.ts';
 import { type Arbiter, VerifiedResolution } from './verified-resolution.ts';
 import { WaitTable } from './wait-table.ts';
 
@@ -203,7 +203,7 @@ export class TransactionStore {
     this.entries.endWaits();
   }
 
-  figures(): TransactionFigures {
+  stats(): TransactionStats {
     const { hits, latches, waiters } = this.#steps;
     return {
       ...this.#counts.all,

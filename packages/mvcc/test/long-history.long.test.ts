@@ -222,5 +222,5 @@ test('a collection reads no head of a key whose history is all younger than the 
   await collect(10n);
   expect((await collect(20n)).single).toBeLessThan(10);
   await collect(300n);
-  expect(store.figures().collectedKeys).toBe(100);
+  expect(store.stats().collectedKeys).toBe(100);
 });

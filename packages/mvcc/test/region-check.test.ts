@@ -109,15 +109,15 @@ describe.each([
   });
 });
 
-test('the figures count the claims that are held, and not those that wait', async () => {
+test('the stats count the claims that are held, and not those that wait', async () => {
   const store = createTwoRegions(bound).lead();
   await claim(store, {});
   const waiting = claim(store, { claimId: 2, waitMs: 10_000 });
-  expect(store.figures().heldClaims).toBe(1);
+  expect(store.stats().heldClaims).toBe(1);
   await claim(store, { releases: true });
   expect((await waiting).isHeld).toBe(true);
   await claim(store, { claimId: 2, releases: true });
-  expect(store.figures().heldClaims).toBe(0);
+  expect(store.stats().heldClaims).toBe(0);
 });
 
 test('a look for locks behind the region is refused', async () => {
@@ -196,9 +196,9 @@ describe('a write that raft refuses', () => {
     const store = lead({ limits: { requestsBeforeLockedKeys: 1, knownKeys: 0 } });
     const request = kvrpcpb.GetRequest.create({ context: left, key, version: 1n });
     const skipsLock = async () => {
-      const before = store.figures().shortcutHits?.lockedKeys;
+      const before = store.stats().shortcutHits?.lockedKeys;
       await store.get(request);
-      return store.figures().shortcutHits?.lockedKeys !== before;
+      return store.stats().shortcutHits?.lockedKeys !== before;
     };
     await expect.poll(skipsLock, { interval: 1 }).toBe(true);
     faults.refusesWrites = true;

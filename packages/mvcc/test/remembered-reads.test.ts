@@ -9,7 +9,7 @@ import { KnownKeys } from '../src/memory/known-keys.ts';
 import { LockedKeys } from '../src/memory/locked-keys.ts';
 import { RequestScope } from '../src/request-scope.ts';
 import { readKey } from '../src/steps/read.ts';
-import { createShortcutHits } from '../src/transaction-figures.ts';
+import { createShortcutHits } from '../src/transaction-stats.ts';
 
 const key = Buffer.from('ship');
 

@@ -51,7 +51,7 @@ test('the rows follow a put, an overwrite and a deletion, at the timestamp of th
   expect([await rowsOf(email), await rowsOf(team)]).toEqual([['b ada'], ['red ada']]);
   await write('ada', undefined);
   expect([await rowsOf(email), await rowsOf(team)]).toEqual([[], []]);
-  expect(store.figures()).toMatchObject({ latchedKeys: 0, shortcutHits: { leaderRows: 3 } });
+  expect(store.stats()).toMatchObject({ latchedKeys: 0, shortcutHits: { leaderRows: 3 } });
 });
 
 test('of two writes of one turn that want the same unique field, the second is left to a transaction', async () => {

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { createEngineRegionStorage } from '../src/engine-region-storage.ts';
 import { defaultTransactionLimits as limits } from '../src/limits.ts';
 import { TombstoneRuns } from '../src/memory/tombstone-runs.ts';
-import { createShortcutHits } from '../src/transaction-figures.ts';
+import { createShortcutHits } from '../src/transaction-stats.ts';
 import { TransactionStore } from '../src/transaction-store.ts';
 
 const keyOf = (at: number) => Buffer.from(`job/${String(at).padStart(5, '0')}`);
@@ -86,5 +86,5 @@ test('a reverse scan keeps to its range when a run reaches back to the first key
   expect(await found({ endKey: keyOf(30), reverse: true })).toBe(0);
   expect(await found({ startKey: keyOf(10), endKey: keyOf(30), reverse: true })).toBe(0);
   expect(await found({ endKey: keyOf(41), reverse: true })).toBe(1);
-  expect(store.figures().shortcutHits?.deadRanges).toBeGreaterThan(0);
+  expect(store.stats().shortcutHits?.deadRanges).toBeGreaterThan(0);
 });

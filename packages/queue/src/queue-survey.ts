@@ -45,7 +45,7 @@ export async function surveyEachQueue(
   onQueue: (queue: never) => void,
 ): Promise<void> {
   const tell = onQueue as (queue: SurveyedQueue) => void;
-  const take = (name: string, figures: QueueCounts): void => tell({ name, ...checkedFigures(figures) });
+  const take = (name: string, stats: QueueCounts): void => tell({ name, ...checkedStats(stats) });
   const deps = client[queueDependencies];
   const names = await (deps === undefined ? client.queues(options) : surveySmallQueues(deps, options ?? {}, take));
   await runBounded(names, limits.surveyedQueuesAtOnce, async (name) => {
@@ -59,10 +59,10 @@ export async function surveyEachQueue(
   });
 }
 
-/** The figures come from records that any writer of the queue can have written, and a node puts them into the metrics of all queues. */
-function checkedFigures<Figures extends QueueCounts>(figures: Figures): Figures {
-  for (const [name, figure] of Object.entries(figures)) {
-    if (!Number.isFinite(figure)) throw new Error(`the records of the queue's collection give no number for ${name}`);
+/** The stats come from records that any writer of the queue can have written, and a node puts them into the metrics of all queues. */
+function checkedStats<Stats extends QueueCounts>(stats: Stats): Stats {
+  for (const [name, stat] of Object.entries(stats)) {
+    if (!Number.isFinite(stat)) throw new Error(`the records of the queue's collection give no number for ${name}`);
   }
-  return figures;
+  return stats;
 }

@@ -1,9 +1,9 @@
 import type { TaskWorkerStats } from '@flotilla/actor';
-import type { FlowFigures } from './flow/flow-control.ts';
+import type { FlowStats } from './flow/flow-control.ts';
 import { LatencyHistogram, type LatencySummary } from './latency-histogram.ts';
 
-/** Figures of one store since it was opened; plain data, for whoever publishes them. */
-export interface StoreMetricsSnapshot extends Partial<FlowFigures> {
+/** Stats of one store since it was opened; plain data, for whoever publishes them. */
+export interface StoreMetricsSnapshot extends Partial<FlowStats> {
   readonly proposals: number;
   readonly refusedProposals: number;
   readonly reads: number;

@@ -85,8 +85,8 @@ export type {
   LoadView,
   OperatorKind,
   OperatorsUnderWay,
+  PlacementStats,
   RegionTraffic,
-  StoreFigures,
 } from './view/cluster-view.ts';
 export type { RegionTable } from './view/region-table.ts';
 export type { RegionView } from './view/region-view.ts';

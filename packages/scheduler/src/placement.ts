@@ -11,7 +11,7 @@ import { loadSettingsOf, type PlacementSettings } from './settings/placement-set
 import { globalNamespace, type NamespaceRange, type StoreAttributes } from './settings/store-attributes.ts';
 import type { StoreView } from './store-registry.ts';
 import { ClusterLoad } from './view/cluster-load.ts';
-import type { ClusterView, HeatView, StoreFigures } from './view/cluster-view.ts';
+import type { ClusterView, HeatView, PlacementStats } from './view/cluster-view.ts';
 import { HotRegions } from './view/hot-regions.ts';
 import { bytesPerMiB } from './view/region-size.ts';
 import type { RegionTable } from './view/region-table.ts';
@@ -24,9 +24,9 @@ const leastKeptMs = 3_600_000;
 /** After a start, regions that may grow wait only this share of `splitMergeIntervalSec`: a program need not run for an hour. */
 const startShare = 1 / 60;
 
-/** Cluster figures that replace the measured ones in a replayed case or a simulation. */
+/** Cluster stats that replace the measured ones in a replayed case or a simulation. */
 export interface StatedCluster {
-  store?(measured: StoreFigures): StoreFigures;
+  store?(measured: PlacementStats): PlacementStats;
   heat?(measured: HeatView): HeatView;
   namespaceOf?(region: metapb.Region): string | undefined;
   /**
@@ -43,7 +43,7 @@ export interface PlacementOptions {
   readonly stores: () => readonly StoreView[];
   readonly settings: () => PlacementSettings;
   readonly attributesOf: (storeId: number) => StoreAttributes;
-  readonly rosterRoleOf?: (store: metapb.Store) => StoreFigures['rosterRole'];
+  readonly rosterRoleOf?: (store: metapb.Store) => PlacementStats['rosterRole'];
   readonly namespaces: () => readonly NamespaceRange[];
   readonly isHeld: (regionId: number) => boolean;
   readonly tryAllocateId: () => number | undefined;
@@ -90,14 +90,14 @@ export class Placement {
       },
       regionById: (regionId) => regions.getById(regionId),
       isStoreDown: (storeId) => {
-        const store = this.#figuresOf(storeId);
+        const store = this.#statsOf(storeId);
         return (
           store !== undefined &&
           (store.state === metapb.StoreState.Tombstone || isDown(store, { settings: settings() }))
         );
       },
       mayLead: (storeId) => {
-        const store = this.#figuresOf(storeId);
+        const store = this.#statsOf(storeId);
         return store !== undefined && may('takeLeader', store, this.#eligibilityContext());
       },
     });
@@ -109,7 +109,7 @@ export class Placement {
     const { runtime, stated, isHeld } = this.#options;
     const all = this.#options.stores();
     const locations = this.#locationsOf(all, settings);
-    const stores = new Map(all.map((store) => [store.store.id, this.#figures(store, locations)]));
+    const stores = new Map(all.map((store) => [store.store.id, this.#stats(store, locations)]));
     return {
       ...this.#eligibilityContext(),
       settings: locations.settings,
@@ -189,10 +189,10 @@ export class Placement {
     };
   }
 
-  #figuresOf(storeId: number): StoreFigures | undefined {
+  #statsOf(storeId: number): PlacementStats | undefined {
     const all = this.#options.stores();
     const store = all.find((each) => each.store.id === storeId);
-    return store === undefined ? undefined : this.#figures(store, this.#locationsOf(all, this.#options.settings()));
+    return store === undefined ? undefined : this.#stats(store, this.#locationsOf(all, this.#options.settings()));
   }
 
   #locationsOf(stores: readonly StoreView[], settings: PlacementSettings): StoreLocations {
@@ -203,14 +203,14 @@ export class Placement {
     return this.#locations;
   }
 
-  #figures(
+  #stats(
     { store, stats, silentMs, startedMs, liveness, spaceSwingBytes = 0 }: StoreView,
     locations: StoreLocations,
-  ): StoreFigures {
+  ): PlacementStats {
     const holdings = this.regions.holdingsOf(store.id);
     const attributes = this.#options.attributesOf(store.id);
     const regionSizeMiB = holdings.regionBytes / bytesPerMiB;
-    const measured: StoreFigures = {
+    const measured: PlacementStats = {
       id: store.id,
       state: store.state,
       silentSec: (silentMs ?? startedMs) / 1000,

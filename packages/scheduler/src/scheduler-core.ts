@@ -59,7 +59,7 @@ export interface SchedulerCoreOptions {
   readonly looksAfterRegions?: boolean;
   /** The schedulers of a cluster in which nobody has changed them; the default ones unless given. */
   readonly schedulers?: readonly SchedulerDefinition[];
-  /** Figures that are stated rather than measured, for cases and simulations. */
+  /** Stats that are stated rather than measured, for cases and simulations. */
   readonly stated?: StatedCluster;
   /** Where the scheduler has members. */
   readonly members?: MemberPlaces | undefined;
@@ -350,7 +350,7 @@ export class SchedulerCore {
 
   storeHeartbeat(stats: schedulerpb.StoreStats): void {
     this.#requireCluster();
-    // The samples of users' keys are not kept with the figures, which everybody who may monitor can list.
+    // The samples of users' keys are not kept with the stats, which everybody who may monitor can list.
     this.#stores.heartbeat({ ...stats, load: undefined });
     this.placement.observeStore(stats);
     const known = this.#stores.get(stats.storeId);

@@ -120,7 +120,7 @@ test('what finishes begun work never waits, and new work gives way to it', async
   const client = {};
   times(2_000, () => ask(client, { rank: 'finishing' }));
   void ask(client);
-  expect([store.underWay, admission.figures().workQueues.writes.waiting]).toEqual([2_000, 1]);
+  expect([store.underWay, admission.stats().workQueues.writes.waiting]).toEqual([2_000, 1]);
 });
 
 test('bulk requests go one at a time while reads wait, and are not starved', async () => {
@@ -145,7 +145,7 @@ test('requests that are answered at once leave the event loop a turn after each 
   };
   const readers = times(2, reader);
   for (let steps = 0; steps < 10_000; steps += 1) await undefined;
-  expect(admission.figures().workQueues.reads.waiting).toBeGreaterThan(0);
+  expect(admission.stats().workQueues.reads.waiting).toBeGreaterThan(0);
   await settled(readers, 1);
 });
 
@@ -194,7 +194,7 @@ test('the bytes that wait are bounded, and a further client still finds room', a
   const { ask, admission, settled } = controlledStore(1);
   const [flood, other] = [{}, {}];
   const calls = times(200, () => ask(flood, { bytes: 4 * 1024 * 1024 }));
-  expect(admission.figures().workQueues.writes.waitingBytes).toBe(256 * 1024 * 1024);
+  expect(admission.stats().workQueues.writes.waitingBytes).toBe(256 * 1024 * 1024);
   expect(await settled([calls.at(-1)!, ...times(2, () => ask(other))])).toEqual([
     'memory',
     expect.any(Number),

@@ -142,7 +142,7 @@ test('a command that waits for admission never begins once its caller has given 
   waiting.shift()?.({ error: '' });
   await world.advance(1);
   expect(waiting).toHaveLength(1);
-  expect(admission.figures()).toMatchObject({
+  expect(admission.stats()).toMatchObject({
     refusedByClients: 7,
     workQueues: { writes: { refused: { gone: 4 }, waiting: 0 } },
   });

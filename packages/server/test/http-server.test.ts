@@ -67,7 +67,7 @@ it('tells whether it is ready, and why not', async () => {
   expect([after.status, await after.json()]).toEqual([200, { ready: true, reasons: [] }]);
 });
 
-it('shows the figures of the store and of its calls as Prometheus reads them', async () => {
+it('shows the stats of the store and of its calls as Prometheus reads them', async () => {
   const registry = new Registry();
   registerStoreMetrics(registry, new FakeStore());
   const observe = registerCallMetrics(registry);

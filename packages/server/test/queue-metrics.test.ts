@@ -30,9 +30,9 @@ function start(queues: Record<string, number | 'fails'>) {
     const scraping = registry.metrics();
     await world.advance(2_000);
     const text = await scraping;
-    const figureOf = (name: string) => Number(new RegExp(`^flotilla_collector_${name}\\S+ (.*)`, 'm').exec(text)?.[1]);
+    const statOf = (name: string) => Number(new RegExp(`^flotilla_collector_${name}\\S+ (.*)`, 'm').exec(text)?.[1]);
     const shown = [...text.matchAll(/^flotilla_queue_jobs\{queue="(\w+)",state="waiting"\} 7$/gm)];
-    return { shown: shown.map(([, name]) => name), success: figureOf('success'), age: figureOf('age') };
+    return { shown: shown.map(([, name]) => name), success: statOf('success'), age: statOf('age') };
   };
   return { scrape, state, world };
 }
@@ -46,7 +46,7 @@ test('a survey that outlasts its scrape gives what it has, goes on, and serves t
   expect(await scrape()).toEqual({ shown: ['quick', 'slow'], success: 0, age: 11.5 });
 });
 
-test('figures that cannot be renewed say so and stay for some minutes, and those of a queue that is gone do not', async () => {
+test('stats that cannot be renewed say so and stay for some minutes, and those of a queue that is gone do not', async () => {
   const queues: Record<string, number | 'fails'> = { a: 0, b: 0, c: 0 };
   const { scrape, state, world } = start(queues);
   expect(await scrape()).toEqual({ shown: ['a', 'b', 'c'], success: 1, age: 0 });

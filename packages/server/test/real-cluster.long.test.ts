@@ -46,15 +46,15 @@ it('shows the counters of a real store', async () => {
   await cluster.client().put(bytes('a'), bytes('1'));
   const registry = new Registry();
   registerStoreMetrics(registry, cluster.nodes[0]?.running?.store as MeasuredStore);
-  const figures = new Map<string, number>();
+  const stats = new Map<string, number>();
   for (const line of (await registry.metrics()).split('\n')) {
     const [name = '', value] = line.split(' ');
-    if (name.startsWith('flotilla_store_')) figures.set(name, Number(value));
+    if (name.startsWith('flotilla_store_')) stats.set(name, Number(value));
   }
-  expect(figures.get('flotilla_store_leaders')).toBe(1);
-  expect(figures.get('flotilla_store_propose_to_apply_seconds_count')).toBeGreaterThanOrEqual(1);
-  expect(figures.get('flotilla_store_log_write_seconds_sum')).toBeGreaterThan(0);
-  expect([...figures.values()].every(Number.isFinite)).toBe(true);
+  expect(stats.get('flotilla_store_leaders')).toBe(1);
+  expect(stats.get('flotilla_store_propose_to_apply_seconds_count')).toBeGreaterThanOrEqual(1);
+  expect(stats.get('flotilla_store_log_write_seconds_sum')).toBeGreaterThan(0);
+  expect([...stats.values()].every(Number.isFinite)).toBe(true);
 });
 
 it('takes the largest key and value, and refuses one byte more', async () => {

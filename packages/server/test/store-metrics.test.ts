@@ -42,7 +42,7 @@ it('tells every stage of a command as a histogram, and the tasks of every worker
   expect(text).toMatch(/^flotilla_store_elections_won_total 1$/m);
 });
 
-it('has the same figures for the admin service', async () => {
+it('has the same stats for the admin service', async () => {
   const cluster = await RealCluster.start(1);
   const client = cluster.client();
   await client.put(context, Buffer.from('1'));

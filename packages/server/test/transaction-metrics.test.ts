@@ -56,9 +56,9 @@ it('counts each kind of request that meets a lock, and gives none of their answe
     claim: () => store.claimKeys(kvrpcpb.ClaimKeysRequest.create({ claimId: 1, writtenKeys: [key], waitMs: 1_000 })),
   };
   for (const [name, send] of Object.entries(requests)) {
-    const before = store.figures().lockedKeysMet;
+    const before = store.stats().lockedKeysMet;
     observe(`/${name}`, 0, 1, await send());
-    expect(store.figures().lockedKeysMet - before, name).toBe(1);
+    expect(store.stats().lockedKeysMet - before, name).toBe(1);
     expect(await registry.metrics()).toContain(`flotilla_grpc_calls_total{method="${name}",code="10"} 1\n`);
   }
   store.close();

@@ -211,7 +211,7 @@ export type { HolderList, HoldingTransaction } from './holders/holder-list.ts';
 export { type KeyPlaces, type KeySearchOptions, searchKey } from './key-search.ts';
 export { mostLoadSeconds, slowCallMs, usualLoadSeconds } from './load/load-limits.ts';
 export { type LoadQuestion, LoadReader } from './load/load-reader.ts';
-export type { LoadFigures, LoadOrder, LoadView } from './load/load-view.ts';
+export type { LoadOrder, LoadStats, LoadView } from './load/load-view.ts';
 export { readableLoad } from './load/readable-load.ts';
 export { unknownTimeText } from './past-snapshot.ts';
 export { type PurgeOptions, type PurgeResult, purge } from './purge.ts';

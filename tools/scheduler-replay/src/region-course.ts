@@ -1,5 +1,5 @@
 import { metapb, type schedulerpb } from '@flotilla/protocol';
-import { type ClusterView, type OperatorPlan, type StoreFigures, withPeerIds } from '@flotilla/scheduler';
+import { type ClusterView, type OperatorPlan, type PlacementStats, withPeerIds } from '@flotilla/scheduler';
 import { type OperatorStep, promotedBy } from '@flotilla/scheduler-client';
 import { CaseFailure, type StatedRegion } from './case-file.ts';
 import { leaderOf, peerIdOf } from './stated-region.ts';
@@ -129,7 +129,7 @@ function mustBeAbleToLead(
 }
 
 /** The rule of the format in words of its own, so that a mistake in the scheduler's does not hide itself. */
-function mayLead(store: StoreFigures, view: ClusterView, isOwn: boolean): boolean {
+function mayLead(store: PlacementStats, view: ClusterView, isOwn: boolean): boolean {
   const rejects = view.settings.rejectLeader.some(({ key, value }) => {
     return store.labels.get(key.toLowerCase()) === value.toLowerCase();
   });

@@ -1,5 +1,12 @@
 import { schedulerpb } from '@flotilla/protocol';
-import { isolationScore, isWorthIt, type Load, leaderScore, regionScore, type StoreFigures } from '@flotilla/scheduler';
+import {
+  isolationScore,
+  isWorthIt,
+  type Load,
+  leaderScore,
+  type PlacementStats,
+  regionScore,
+} from '@flotilla/scheduler';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { CaseFailure, type CaseFile, type CaseStep, expectThat } from './case-file.ts';
 import { DecisionSteps } from './decision-steps.ts';
@@ -117,9 +124,9 @@ function tablePlayers(table: TableSteps): Readonly<Record<string, Player>> {
 
 function checkScore(step: CaseStep, cluster: StatedCluster): void {
   const view = cluster.view();
-  const store = view.stores.get(Number(step['store'])) as StoreFigures;
+  const store = view.stores.get(Number(step['store'])) as PlacementStats;
   const delta = Number(step['delta'] ?? 0);
-  const others = ((step['others'] ?? []) as number[]).map((id) => view.stores.get(id) as StoreFigures);
+  const others = ((step['others'] ?? []) as number[]).map((id) => view.stores.get(id) as PlacementStats);
   const scores: Readonly<Record<string, () => number>> = {
     leader: () => leaderScore(store, view, delta),
     region: () => regionScore(store, view, delta),
@@ -135,8 +142,8 @@ function checkScore(step: CaseStep, cluster: StatedCluster): void {
 function checkWorth(step: CaseStep, cluster: StatedCluster): void {
   const view = cluster.view();
   const region = view.regions.getById(Number(step['region']));
-  const [source, target] = [step['from'], step['to']].map((id) => view.stores.get(Number(id)) as StoreFigures);
-  const found = isWorthIt(step['worth'] as Load, region, source as StoreFigures, target as StoreFigures, view);
+  const [source, target] = [step['from'], step['to']].map((id) => view.stores.get(Number(id)) as PlacementStats);
+  const found = isWorthIt(step['worth'] as Load, region, source as PlacementStats, target as PlacementStats, view);
   expectThat(found === step['expect'], step['expect'], found);
 }
 

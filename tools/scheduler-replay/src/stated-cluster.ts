@@ -1,7 +1,7 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { metapb } from '@flotilla/protocol';
 import { type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
-import { type ClusterView, type HeatView, SchedulerCore, type StoreFigures } from '@flotilla/scheduler';
+import { type ClusterView, type HeatView, type PlacementStats, SchedulerCore } from '@flotilla/scheduler';
 import type { CaseFile, CaseOptions, StatedRegion, StatedStore } from './case-file.ts';
 import { restated, viewOf } from './stated-region.ts';
 
@@ -128,7 +128,7 @@ export class StatedCluster {
       config: { maxAddsPerStore: 1000, adminHoldMs: 0 },
       schedulers: formatSchedulers,
       stated: {
-        store: (measured) => this.#figuresOf(measured),
+        store: (measured) => this.#statsOf(measured),
         heat: (measured) => this.#heat(measured),
         namespaceOf: ({ id }) => this.regions.get(id)?.namespace ?? 'global',
         hasLeaps: true,
@@ -144,8 +144,8 @@ export class StatedCluster {
     await this.core.putStore(recordOf(change));
   }
 
-  /** A store's figures as the case states them. Omitted figures have the format's defaults. */
-  #figuresOf(measured: StoreFigures): StoreFigures {
+  /** A store's stats as the case states them. Omitted stats have the format's defaults. */
+  #statsOf(measured: PlacementStats): PlacementStats {
     const store = this.stores.get(measured.id);
     if (store === undefined) return measured;
     const isCounted = this.#case.counted === true;

@@ -49,7 +49,7 @@ function peerRow({ region }: RegionOverview, status: PeerStatus, isFirst: boolea
   const about = isFirst ? [String(region.id), keyRangeText(region)] : ['', ''];
   const otherRole: Cell = report === undefined ? { text: 'unknown', style: 'red' } : 'follower';
   const role: Cell = isLeader ? { text: 'leader', style: 'green' } : otherRole;
-  const figures =
+  const stats =
     report === undefined
       ? ['-', '-', '-', '-']
       : [
@@ -58,5 +58,5 @@ function peerRow({ region }: RegionOverview, status: PeerStatus, isFirst: boolea
           grouped(report.commitIndex),
           report.firstIndex > report.lastIndex ? 'empty' : `${grouped(report.firstIndex)}–${grouped(report.lastIndex)}`,
         ];
-  return [...about, String(peer.id), String(peer.storeId), role, ...figures];
+  return [...about, String(peer.id), String(peer.storeId), role, ...stats];
 }

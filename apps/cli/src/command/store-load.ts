@@ -52,19 +52,19 @@ function waiting({ gauges, workers }: Metrics): string {
 
 function problems({ counters, gauges, workers }: Metrics): string[] {
   const found: (readonly [number, string])[] = [
-    [figureOf(gauges, 'damaged_ranges'), 'damaged ranges'],
-    [figureOf(counters, 'slow_writes'), 'slow writes'],
-    [figureOf(counters, 'inconsistencies'), 'inconsistent regions'],
+    [statOf(gauges, 'damaged_ranges'), 'damaged ranges'],
+    [statOf(counters, 'slow_writes'), 'slow writes'],
+    [statOf(counters, 'inconsistencies'), 'inconsistent regions'],
     [sum(workers.map(({ failed }) => failed)), 'failed tasks'],
     [sum(workers.map(({ replaced }) => replaced)), 'replaced workers'],
   ];
   return found.filter(([number]) => number > 0).map(([number, what]) => `${grouped(number)} ${what}`);
 }
 
-/** A store's figures for programs: everything, by name. */
+/** A store's stats for programs: everything, by name. */
 export function storeMetricsJson({ latencies, counters, gauges, workers }: Metrics): unknown {
   return {
-    latencies: Object.fromEntries(latencies.map(({ name, ...figures }) => [name, figures])),
+    latencies: Object.fromEntries(latencies.map(({ name, ...stats }) => [name, stats])),
     counters: Object.fromEntries(counters.map(({ name, value }) => [name, value])),
     gauges: Object.fromEntries(gauges.map(({ name, value }) => [name, value])),
     workers: Object.fromEntries(workers.map(({ name, ...stats }) => [name, stats])),
@@ -75,8 +75,8 @@ function latencyOf({ latencies }: Metrics, name: string): flotillapb.StageLatenc
   return latencies.find((latency) => latency.name === name);
 }
 
-function figureOf(figures: readonly flotillapb.StoreFigure[], name: string): number {
-  return figures.find((figure) => figure.name === name)?.value ?? 0;
+function statOf(stats: readonly flotillapb.StoreFigure[], name: string): number {
+  return stats.find((stat) => stat.name === name)?.value ?? 0;
 }
 
 function millis(us: number): string {

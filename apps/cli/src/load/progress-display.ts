@@ -15,10 +15,10 @@ export class ProgressDisplay {
   readonly #timer: TimerHandle;
   #drawn = false;
 
-  /** @param figures Returns the figures that the work counts, as they are now. */
-  constructor({ runtime, terminal }: CommandContext, figures: () => Partial<ProgressSample>) {
+  /** @param stats Returns the stats that the work counts, as they are now. */
+  constructor({ runtime, terminal }: CommandContext, stats: () => Partial<ProgressSample>) {
     this.#terminal = terminal;
-    this.#sample = () => ({ ...nothingDone, ...figures(), atMs: runtime.clock.monotonicMs() });
+    this.#sample = () => ({ ...nothingDone, ...stats(), atMs: runtime.clock.monotonicMs() });
     this.#rate.add(this.#sample());
     this.#timer = runtime.timers.every(terminal.isErrorTty ? redrawMs : plainMs, () => this.#draw());
   }

@@ -32,11 +32,11 @@ export class ProgressRate {
     return this.#perSecond((sample) => sample.bytes);
   }
 
-  #perSecond(figure: (sample: ProgressSample) => number): number {
+  #perSecond(stat: (sample: ProgressSample) => number): number {
     const first = this.#samples[0];
     const last = this.#samples.at(-1);
     if (first === undefined || last === undefined || last.atMs <= first.atMs) return 0;
-    return ((figure(last) - figure(first)) * 1_000) / (last.atMs - first.atMs);
+    return ((stat(last) - stat(first)) * 1_000) / (last.atMs - first.atMs);
   }
 }
 

@@ -1,5 +1,5 @@
 // What `flotilla top` prints: a summary and four tables, which fit the screen.
-import type { LoadFigures, LoadView } from '@flotilla/transaction';
+import type { LoadStats, LoadView } from '@flotilla/transaction';
 import type { Terminal, TextStyle } from '../terminal.ts';
 import { shownText } from '../terminal-filter.ts';
 import { shortened, wrapped } from '../text-width.ts';
@@ -69,7 +69,7 @@ function rowsOf(tables: readonly Table[], room: number): number[] {
   return shares;
 }
 
-const figureColumns: readonly FittedColumn<LoadFigures>[] = [
+const statColumns: readonly FittedColumn<LoadStats>[] = [
   { title: 'TIME', cell: ({ timeShare }) => `${Math.round(100 * timeShare)}%` },
   { title: 'READS/S', cell: ({ readsPerSecond }) => count(readsPerSecond) },
   { title: 'WRITES/S', cell: ({ writesPerSecond }) => count(writesPerSecond) },
@@ -81,10 +81,10 @@ const figureColumns: readonly FittedColumn<LoadFigures>[] = [
 
 function tablesOf({ atMs: nowMs, clients, collections, keys, slowCalls }: LoadView): Table[] {
   return [
-    tableOf(collections, [{ title: 'COLLECTION', cell: ({ label }) => label, isText: true }, ...figureColumns]),
+    tableOf(collections, [{ title: 'COLLECTION', cell: ({ label }) => label, isText: true }, ...statColumns]),
     tableOf(clients, [
       { title: 'CLIENT', cell: ({ label }) => label, isText: true },
-      ...figureColumns,
+      ...statColumns,
       { title: 'MOSTLY IN', cell: ({ mostlyIn }) => mostlyIn.join(', '), isText: true, spare: 2 },
     ]),
     tableOf(keys, [

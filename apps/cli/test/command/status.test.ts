@@ -144,8 +144,8 @@ test('shows a store that does not answer, and what the scheduler knows of its pe
   expect(bench.terminal.output).toContain('no answer');
 });
 
-test('shows how the stores do their work, from their own figures', async () => {
-  const figures = flotillapb.StoreMetrics.create({
+test('shows how the stores do their work, from their own stats', async () => {
+  const stats = flotillapb.StoreMetrics.create({
     latencies: [
       { name: 'propose_to_apply', count: 12_345, totalUs: 1, p50Us: 1_240, p99Us: 25_000, maxUs: 30_000 },
       { name: 'log_write', count: 10, totalUs: 1, p50Us: 90, p99Us: 400, maxUs: 500 },
@@ -163,7 +163,7 @@ test('shows how the stores do their work, from their own figures', async () => {
   });
   const report = answered(0, 0, 6);
   if (report.type !== 'answered') throw new Error('the store answers');
-  bench.cluster.reports = [{ ...report, status: { ...report.status, metrics: figures } }, answered(1, 0, 6)];
+  bench.cluster.reports = [{ ...report, status: { ...report.status, metrics: stats } }, answered(1, 0, 6)];
   await bench.run('status');
   expect(bench.terminal.output).toMatch(
     /│ 1 +│ 12,345 │ 1\.2\/25 +│ 0\.1\/0\.4 │ 0\.3\/1\.0 +│ 0 +│ - +│ 1,003 messages, 2 tasks │ 5 damaged ranges, 2 slow writes, 1 failed tasks, 3 replaced workers │/,

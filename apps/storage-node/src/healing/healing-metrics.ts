@@ -5,7 +5,7 @@ import type { HealingState } from './healing-state.ts';
 
 const parts: readonly NodePart[] = ['store', 'member'];
 
-/** Adds the figures of a node's restarts and renewals. Those of renewals come from the data directory, and so outlast the process. */
+/** Adds the stats of a node's restarts and renewals. Those of renewals come from the data directory, and so outlast the process. */
 export function registerHealingMetrics(
   registry: Registry,
   healing: HealingState,

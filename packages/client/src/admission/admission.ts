@@ -51,7 +51,7 @@ export interface CallKind {
 }
 
 /** What a client reports among a database's metrics. */
-export interface AdmissionFigures {
+export interface AdmissionStats {
   readonly limit: number;
   readonly waiting: number;
   /** The calls that have begun after a wait, and the sum of their waits. */
@@ -196,7 +196,7 @@ export class Admission {
     this.#options.onRefused?.(calls);
   }
 
-  /** A queue for calls that wait elsewhere before they ask here. Its waits have the same bounds, and count in the figures. */
+  /** A queue for calls that wait elsewhere before they ask here. Its waits have the same bounds, and count in the stats. */
   createWaitQueue<Call>(): WaitQueue<Call> {
     const { maxWaitMs, runtime } = this.#options;
     const onResize = (change: number): void => {
@@ -205,7 +205,7 @@ export class Admission {
     return new WaitQueue({ runtime, maxWaitMs, onResize, onRefused: (calls) => this.noteRefused(calls, calls > 0) });
   }
 
-  figures(): AdmissionFigures {
+  stats(): AdmissionStats {
     return {
       limit: Math.ceil(this.#limit),
       waiting: this.#waitingCalls,

@@ -1,2 +1,2 @@
 // The answer of `/api/top` is what `flotilla top --json` prints.
-export type { LoadFigures, LoadOrder, LoadView } from '@flotilla/transaction';
+export type { LoadOrder, LoadStats, LoadView } from '@flotilla/transaction';

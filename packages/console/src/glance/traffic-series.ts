@@ -16,16 +16,16 @@ export interface UnknownTime {
   readonly toMs: number;
 }
 
-/** The figures of one time slot, in the order of `Traffic`'s columns. */
-type Figures = readonly (number | null)[];
+/** The stats of one time slot, in the order of `Traffic`'s columns. */
+type Stats = readonly (number | null)[];
 
 /** Puts the samples of all stores together: one point for every interval since the first that a store has told of. */
 export class TrafficSeries {
   readonly #intervalMs: number;
   readonly #keptMs: number;
   readonly #slots = new Map<number, Slot>();
-  /** The cached figures of slots that have not changed. */
-  readonly #figures = new Map<number, Figures>();
+  /** The cached stats of slots that have not changed. */
+  readonly #stats = new Map<number, Stats>();
 
   constructor({ intervalMs, keptMs }: { readonly intervalMs: number; readonly keptMs: number }) {
     this.#intervalMs = intervalMs;
@@ -38,7 +38,7 @@ export class TrafficSeries {
       const point = Math.floor(sample.atMs / this.#intervalMs);
       const slot = this.#slots.get(point) ?? { writes: 0, reads: 0, writeDelays: [], readDelays: [] };
       this.#slots.set(point, slot);
-      this.#figures.delete(point);
+      this.#stats.delete(point);
       slot.writes += perSecond(sample.writes, sample);
       slot.reads += perSecond(sample.reads, sample);
       addDelays(slot.writeDelays, sample.writeDelays);
@@ -53,7 +53,7 @@ export class TrafficSeries {
     for (const point of this.#slots.keys()) {
       if (point >= oldest) continue;
       this.#slots.delete(point);
-      this.#figures.delete(point);
+      this.#stats.delete(point);
     }
     const first = Math.min(end, ...this.#slots.keys());
     const points = Array.from({ length: end - first }, (_, index) => first + index);
@@ -61,7 +61,7 @@ export class TrafficSeries {
     const isUnknown = (point: number): boolean => {
       return unknown.some((time) => point > pointOf(time.fromMs) && point <= pointOf(time.toMs));
     };
-    const rows = points.map((point) => (isUnknown(point) ? undefined : this.#figuresOf(point)));
+    const rows = points.map((point) => (isUnknown(point) ? undefined : this.#statsOf(point)));
     const column = (place: number): (number | null)[] => rows.map((row) => row?.[place] ?? null);
     return {
       intervalSeconds: this.#intervalMs / 1_000,
@@ -75,15 +75,15 @@ export class TrafficSeries {
     };
   }
 
-  #figuresOf(point: number): Figures | undefined {
+  #statsOf(point: number): Stats | undefined {
     const slot = this.#slots.get(point);
-    const known = this.#figures.get(point);
+    const known = this.#stats.get(point);
     if (slot === undefined || known !== undefined) return known;
     const { writes, reads, writeDelays, readDelays } = slot;
     const delays = [writeDelays, readDelays].flatMap((each) => [percentileMs(each, 0.5), percentileMs(each, 0.99)]);
-    const figures = [rounded(writes), rounded(reads), ...delays];
-    this.#figures.set(point, figures);
-    return figures;
+    const stats = [rounded(writes), rounded(reads), ...delays];
+    this.#stats.set(point, stats);
+    return stats;
   }
 }
 

@@ -4,7 +4,7 @@ import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import { askCopies, askHistory } from '../cluster/history-reader.ts';
 import { heatKeptMs } from '../history/store-history.ts';
 
-/** One store's busy ranges in one minute. The figures are in the order of the ranges, which many minutes share. */
+/** One store's busy ranges in one minute. The stats are in the order of the ranges, which many minutes share. */
 export interface StoreMinute {
   readonly ranges: readonly KeyRange[];
   readonly keysWritten: readonly number[];

@@ -1,33 +1,33 @@
 import { flotillapb } from '@flotilla/protocol';
 import type { LatencySummary, StoreMetricsSnapshot } from '@flotilla/raftstore';
 
-/** The figures of a store that its traffic is read from. */
-export type TrafficFigures = Pick<StoreMetricsSnapshot, 'proposeToApply' | 'readLatency'>;
+/** The stats of a store that its traffic is read from. */
+export type TrafficStats = Pick<StoreMetricsSnapshot, 'proposeToApply' | 'readLatency'>;
 
 /** Turns a store's cumulative counters into the differences between samples. */
 export class TrafficCounter {
-  #last: TrafficFigures;
+  #last: TrafficStats;
   #lastAtMs: number;
 
   /** @param atMs The time of the first reading, as Unix time in milliseconds like all times here. */
-  constructor(figures: TrafficFigures, atMs: number) {
-    this.#last = figures;
+  constructor(stats: TrafficStats, atMs: number) {
+    this.#last = stats;
     this.#lastAtMs = atMs;
   }
 
   /** The traffic since the previous sample. */
-  next(figures: TrafficFigures, atMs: number): flotillapb.TrafficSample {
+  next(stats: TrafficStats, atMs: number): flotillapb.TrafficSample {
     const last = this.#last;
     const intervalMs = Math.max(0, atMs - this.#lastAtMs);
-    this.#last = figures;
+    this.#last = stats;
     this.#lastAtMs = atMs;
     return flotillapb.TrafficSample.create({
       atMs,
       intervalMs,
-      writes: figures.proposeToApply.count - last.proposeToApply.count,
-      reads: figures.readLatency.count - last.readLatency.count,
-      writeDelays: newDelays(last.proposeToApply, figures.proposeToApply),
-      readDelays: newDelays(last.readLatency, figures.readLatency),
+      writes: stats.proposeToApply.count - last.proposeToApply.count,
+      reads: stats.readLatency.count - last.readLatency.count,
+      writeDelays: newDelays(last.proposeToApply, stats.proposeToApply),
+      readDelays: newDelays(last.readLatency, stats.readLatency),
     });
   }
 }

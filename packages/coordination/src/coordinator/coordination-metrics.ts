@@ -11,7 +11,7 @@ export class CoordinationMetrics {
   readonly #retries: Counter<'operation'>;
   readonly #watches: Gauge;
 
-  /** @param registry Where the figures go; one of their own unless given. Coordinators that share one share the figures. */
+  /** @param registry Where the stats go; one of their own unless given. Coordinators that share one share the stats. */
   constructor(registry: Registry = new Registry()) {
     this.registry = registry;
     this.#calls = shared(registry, 'flotilla_coordination_calls_total', (name) => {

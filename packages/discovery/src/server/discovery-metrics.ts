@@ -2,7 +2,7 @@ import type { Logger } from '@flotilla/runtime';
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { DiscoveryNodeStatus } from '../node/discovery-node.ts';
 
-/** The figures of a node for Prometheus, read from its status when they are asked for. */
+/** The stats of a node for Prometheus, read from its status when they are asked for. */
 export function createDiscoveryMetrics(status: () => DiscoveryNodeStatus | undefined, logger: Logger): Registry {
   const registry = new Registry();
   const gauge = (name: string, help: string, read: (status: DiscoveryNodeStatus) => number): void => {

@@ -12,7 +12,7 @@ export interface ScrubOptions {
   readonly bytesPerSecond: number;
 }
 
-/** Figures since the database was opened. */
+/** Stats since the database was opened. */
 export interface IntegrityStats {
   readonly scrubbedBytes: number;
   /** Times that the scrub has read every table. */

@@ -17,7 +17,7 @@ export interface ReclaimOptions {
   readonly signal: AbortSignal;
 }
 
-/** Figures since the database was opened. */
+/** Stats since the database was opened. */
 export interface SpaceStats {
   /** An estimate of the bytes, before compression, that were deleted and whose range has not been compacted for it yet. */
   readonly deletedBytes: number;

@@ -14,7 +14,7 @@ import { commitTimestampOf } from '../commit-timestamp.ts';
 import { collectedError, lockedError, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import type { RequestScope } from '../request-scope.ts';
-import type { ShortcutHits } from '../transaction-figures.ts';
+import type { ShortcutHits } from '../transaction-stats.ts';
 import type { RowPlan, RowWrite, StepRows } from './step-rows.ts';
 
 /** A write to one entry of a collection. */

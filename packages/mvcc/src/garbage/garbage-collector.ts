@@ -1,7 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
-import type { TransactionCounts } from '../transaction-figures.ts';
+import type { TransactionCounts } from '../transaction-stats.ts';
 import { CollectedRegion, CollectionRefused } from './collected-region.ts';
 import { Pace } from './pace.ts';
 import { type CollectionBookmark, type CollectionOrder, RegionCollection } from './region-collection.ts';

@@ -3,7 +3,7 @@ import { pooledUserKeyOf } from '@flotilla/txn-format';
 import type { LeaderMemory } from '../memory/region-knowledge.ts';
 import type { Garbage } from '../records/garbage.ts';
 import { transactionalRange } from '../records/key-walk.ts';
-import type { TransactionCounts } from '../transaction-figures.ts';
+import type { TransactionCounts } from '../transaction-stats.ts';
 import { type CollectedRegion, CollectionRefused } from './collected-region.ts';
 import { checkLink, collectKey, FormerLayoutMet, passStretch } from './garbage-search.ts';
 import type { Pace } from './pace.ts';

@@ -4,7 +4,7 @@ import type { RecordChanges } from '../records/record-changes.ts';
 import { decodeWrite } from '../records/write-record.ts';
 import type { RecordChange, RegionView } from '../region-storage.ts';
 import { distinctKeys } from '../request-scope.ts';
-import type { TransactionCounts } from '../transaction-figures.ts';
+import type { TransactionCounts } from '../transaction-stats.ts';
 import { type CollectedRegion, CollectionRefused } from './collected-region.ts';
 
 /** A key whose newest commit up to some time goes: a deletion, or a commit that only locked the key. Or a key without any such commit. */

@@ -3,7 +3,7 @@ import { assert, TransientMap } from '@flotilla/runtime';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
-import type { ShortcutHits } from '../transaction-figures.ts';
+import type { ShortcutHits } from '../transaction-stats.ts';
 
 /** Tells which keys may be locked in a snapshot that is taken after the reading has begun. */
 export interface LockReading {

@@ -8,7 +8,7 @@ import { rangeWithin } from '../records/key-walk.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
 import { readSafePoint } from '../records/safe-point-record.ts';
 import type { RegionView } from '../region-storage.ts';
-import type { ShortcutHits } from '../transaction-figures.ts';
+import type { ShortcutHits } from '../transaction-stats.ts';
 import { KnownGarbage } from './known-garbage.ts';
 import { LockedKeys } from './locked-keys.ts';
 import type { MaxReadTimestamp } from './max-read-timestamp.ts';

@@ -1,7 +1,7 @@
 import { assert, firstWhere } from '@flotilla/runtime';
 import { laterOf, physicalPartOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
-import type { ShortcutHits } from '../transaction-figures.ts';
+import type { ShortcutHits } from '../transaction-stats.ts';
 
 /** Keys from `from` to just before `to`, as `keyText`, of which no snapshot from `since` on has any. */
 export interface TombstoneRun {

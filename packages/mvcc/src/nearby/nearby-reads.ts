@@ -9,7 +9,7 @@ import { checkReplica, type NamedKeys } from '../region-check.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionOutcome, ReplicaView } from '../region-storage.ts';
 import { spanOfRequest, spanOfScan } from '../request-span.ts';
-import type { TransactionCounts } from '../transaction-figures.ts';
+import type { TransactionCounts } from '../transaction-stats.ts';
 import { establishWatermark } from '../watermark-round.ts';
 import { type ReplicaReading, ReplicaRecords } from './replica-records.ts';
 import { ageAt, versionFor } from './replica-version.ts';

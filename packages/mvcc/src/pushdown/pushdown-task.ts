@@ -8,7 +8,7 @@ import { type TombstoneRun, TombstoneRuns } from '../memory/tombstone-runs.ts';
 import { recordsOf } from '../records/engine-records.ts';
 import { rangeWithin } from '../records/key-walk.ts';
 import type { ScanHelp } from '../steps/scan.ts';
-import { createShortcutHits } from '../transaction-figures.ts';
+import { createShortcutHits } from '../transaction-stats.ts';
 import { isExpiredBy, type Scanned } from '../view-scan.ts';
 import { type EncodedOrder, type RowResults, scanWithPushdown } from './row-work.ts';
 

@@ -47,7 +47,7 @@ export class StoreDamage {
     return this.#integrity?.needsReopening === false;
   }
 
-  get figures(): { readonly damagedRanges: number; readonly scrubbedBytes: number; readonly scrubPasses: number } {
+  get stats(): { readonly damagedRanges: number; readonly scrubbedBytes: number; readonly scrubPasses: number } {
     const { damage = [], stats = { scrubbedBytes: 0, scrubPasses: 0 } } = this.#integrity ?? {};
     return { damagedRanges: damage.length, ...stats };
   }

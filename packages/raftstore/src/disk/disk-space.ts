@@ -17,8 +17,8 @@ export interface DiskSpace {
   measure(): Promise<DiskRoom>;
 }
 
-/** The figures that Node gives for a file system. */
-export interface FileSystemFigures {
+/** The stats that Node gives for a file system. */
+export interface FileSystemStats {
   /** The kind of file system, a number of the system's. */
   readonly type: number;
   readonly blocks: number;
@@ -32,7 +32,7 @@ export interface FileSystemFigures {
 
 /** Asks the system about the file system that a path is on. */
 export interface FileSystemProbe {
-  figures(path: string): Promise<FileSystemFigures>;
+  stats(path: string): Promise<FileSystemStats>;
   /** The file system's capacity in bytes, found by running a process; rejects where that is not possible. */
   capacityBytes(path: string): Promise<number>;
   /** See `DiskRoom.diskId`. */
@@ -58,19 +58,19 @@ export class NodeDiskSpace implements DiskSpace {
   }
 
   async #roomOf(path: string): Promise<DiskRoom> {
-    const figures = await this.#probe.figures(path);
-    const blockBytes = this.#blockBytes.get(path) ?? (await this.#findBlockBytes(path, figures));
+    const stats = await this.#probe.stats(path);
+    const blockBytes = this.#blockBytes.get(path) ?? (await this.#findBlockBytes(path, stats));
     this.#blockBytes.set(path, blockBytes);
     if (!this.#diskIds.has(path)) this.#diskIds.set(path, await this.#probe.diskId?.(path));
     const diskId = this.#diskIds.get(path);
-    return { capacityBytes: figures.blocks * blockBytes, availableBytes: figures.bavail * blockBytes, diskId };
+    return { capacityBytes: stats.blocks * blockBytes, availableBytes: stats.bavail * blockBytes, diskId };
   }
 
   /**
    * Blocks are counted in `frsize`. Where that is not told, the capacity tells it: the directories that Docker Desktop mounts have
    * a `bsize` of 1 MiB and blocks of 4 KiB, and would seem 256 times as large as they are. Source: statvfs(3).
    */
-  async #findBlockBytes(path: string, { blocks, bsize, frsize, type }: FileSystemFigures): Promise<number> {
+  async #findBlockBytes(path: string, { blocks, bsize, frsize, type }: FileSystemStats): Promise<number> {
     if (frsize !== undefined) return frsize;
     if (bsize <= commonBlockBytes || blocks === 0) return bsize;
     try {
@@ -89,7 +89,7 @@ const fuseType = 0x65735546;
 const patienceMs = 5_000;
 
 const systemProbe: FileSystemProbe = {
-  figures: (path) => statfs(path),
+  stats: (path) => statfs(path),
   async diskId(path) {
     // The containers of a machine have names of their own, but share the kernel, which numbers the devices. Source: random(4).
     const kernel = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => hostname());

@@ -35,7 +35,7 @@ export interface FlowControlOptions {
 }
 
 /** What flow control reports among the store's metrics. */
-export interface FlowFigures {
+export interface FlowStats {
   /** Estimated bytes that compactions of the kv database have to read until its level 0 has been emptied. */
   readonly compactionDebtBytes: number;
   /** Tables in level 0 of the kv database. LevelDB stops all writes at 12. */
@@ -133,7 +133,7 @@ export class FlowControl implements FlowController {
     return new Promise((pass) => this.#waiting.add(bulk, { bytes, allowances: [this.#bulkAllowance], pass }));
   }
 
-  figures(): FlowFigures {
+  stats(): FlowStats {
     const debt = this.#options.flow?.debt;
     const { bytesPerSecond } = this.#limit;
     return {

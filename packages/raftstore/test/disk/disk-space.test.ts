@@ -1,23 +1,23 @@
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
-import { type FileSystemFigures, type FileSystemProbe, NodeDiskSpace } from '../../src/disk/disk-space.ts';
+import { type FileSystemProbe, type FileSystemStats, NodeDiskSpace } from '../../src/disk/disk-space.ts';
 
 const gib = 2 ** 30;
 /** A file system of 64 GiB, 16 of them free, in blocks of 4 KiB. */
-const figures: FileSystemFigures = {
+const stats: FileSystemStats = {
   type: 0xef53,
   blocks: (64 * gib) / 4_096,
   bavail: (16 * gib) / 4_096,
   bsize: 4_096,
 };
-const docker = { ...figures, type: 0x65735546, bsize: 2 ** 20 };
+const docker = { ...stats, type: 0x65735546, bsize: 2 ** 20 };
 const room = { capacityBytes: 64 * gib, availableBytes: 16 * gib };
 
-function probe(told: FileSystemFigures, capacityBytes?: number): FileSystemProbe & { asked: number } {
+function probe(told: FileSystemStats, capacityBytes?: number): FileSystemProbe & { asked: number } {
   return {
     asked: 0,
-    figures: async () => told,
+    stats: async () => told,
     async capacityBytes() {
       this.asked += 1;
       if (capacityBytes === undefined) throw new Error('there is no df');
@@ -27,12 +27,12 @@ function probe(told: FileSystemFigures, capacityBytes?: number): FileSystemProbe
 }
 
 test.each([
-  ['an ordinary disk', probe(figures), 0],
+  ['an ordinary disk', probe(stats), 0],
   ['a disk that Docker Desktop mounts', probe(docker, 64 * gib - 1_024), 1],
   ['one without df', probe(docker), 1],
   ['one whose blocks are told', probe({ ...docker, frsize: 4_096 }), 0],
-  ['a disk of large blocks', probe({ ...figures, blocks: 2 ** 20, bavail: 2 ** 18, bsize: 65_536 }, 64 * gib), 1],
-  ['a disk of large blocks without df', probe({ ...figures, blocks: 2 ** 20, bavail: 2 ** 18, bsize: 65_536 }), 1],
+  ['a disk of large blocks', probe({ ...stats, blocks: 2 ** 20, bavail: 2 ** 18, bsize: 65_536 }, 64 * gib), 1],
+  ['a disk of large blocks without df', probe({ ...stats, blocks: 2 ** 20, bavail: 2 ** 18, bsize: 65_536 }), 1],
 ])('tells the room of %s', async (_, system, asked) => {
   const space = new NodeDiskSpace(['/data'], system);
   expect([await space.measure(), await space.measure()]).toEqual([room, room]);

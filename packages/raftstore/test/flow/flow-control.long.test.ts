@@ -122,10 +122,10 @@ describe('one store under overload', () => {
   test('has no limit any more once the debt is paid', async () => {
     const { store, world } = setUp([400 * mib], { levels: [300 * mib, 100 * mib] });
     await world.advance(200);
-    expect(store.control.figures().compactionDebtBytes).toBeGreaterThan(300 * mib);
-    expect(store.control.figures().writeLimitBytesPerSecond).toBeGreaterThan(0);
+    expect(store.control.stats().compactionDebtBytes).toBeGreaterThan(300 * mib);
+    expect(store.control.stats().writeLimitBytesPerSecond).toBeGreaterThan(0);
     await world.advance(10_000);
-    expect(store.control.figures()).toMatchObject({ compactionDebtBytes: 0, writeLimitBytesPerSecond: 0 });
+    expect(store.control.stats()).toMatchObject({ compactionDebtBytes: 0, writeLimitBytesPerSecond: 0 });
   });
 });
 
@@ -193,7 +193,7 @@ describe('writes that wait', () => {
     send('other region', put(2));
     await world.advance(1);
     expect(outcomes).toEqual(['0 passed', '17 busy', '18 busy', '19 busy']);
-    expect(store.control.figures().pacedWrites).toBe(17);
+    expect(store.control.stats().pacedWrites).toBe(17);
   });
 
   test('are refused when the limit has fallen while they waited, or when the store closes', async () => {
@@ -207,6 +207,6 @@ describe('writes that wait', () => {
     store.control.close();
     await world.advance(1);
     expect(outcomes).toEqual(['a passed', 'b busy', 'c busy']);
-    expect(store.control.figures().pacedWriteBytes).toBe(0);
+    expect(store.control.stats().pacedWriteBytes).toBe(0);
   });
 });

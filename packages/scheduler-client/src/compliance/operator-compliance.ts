@@ -17,7 +17,7 @@ export const operatorCompliance: readonly ComplianceCase[] = [
   { name: 'moves leadership away before it removes a leader', run: evictsLeader },
   { name: 'asks for a joint change, and for its end', run: changesJointly },
   { name: 'asks for a split until a report shows it done', run: splits },
-  { name: 'keeps what a heartbeat tells beyond its region', run: takesFigures },
+  { name: 'keeps what a heartbeat tells beyond its region', run: takesStats },
 ];
 
 const { AddNode, AddLearnerNode, RemoveNode } = eraftpb.ConfChangeType;
@@ -91,7 +91,7 @@ function splitKeys({ splitRegion }: schedulerpb.RegionHeartbeatResponse): string
   return splitRegion?.keys.map((bytes) => new TextDecoder().decode(bytes));
 }
 
-async function takesFigures(harness: ComplianceHarness): Promise<void> {
+async function takesStats(harness: ComplianceHarness): Promise<void> {
   const client = await bootstrapped(harness);
   const flow = { bytesWritten: 1, keysWritten: 2, bytesRead: 3, keysRead: 4, intervalMs: 5 };
   const two = region({ confVer: 2, peers: [first, second] });

@@ -26,8 +26,8 @@ export interface RegionReport extends RegionCondition {
 
 /** The state of a region that no leader has reported yet. */
 export function unreportedRegion(region: metapb.Region): RegionCondition & { readonly leader: undefined } {
-  const figures = { approximateSize: 0, approximateKeys: 0, flow: undefined, term: 0 };
-  return { region, leader: undefined, pendingPeers: [], downPeers: [], ...figures };
+  const stats = { approximateSize: 0, approximateKeys: 0, flow: undefined, term: 0 };
+  return { region, leader: undefined, pendingPeers: [], downPeers: [], ...stats };
 }
 
 /** The report that a heartbeat carries. */
@@ -37,8 +37,8 @@ export function reportOf(
   leader: metapb.Peer,
 ): RegionReport {
   const { pendingPeers, downPeers, approximateSize, approximateKeys, flow, term, neverMerges } = heartbeat;
-  const figures = { approximateSize, approximateKeys, flow, term };
-  return { region, leader, pendingPeers, downPeers, ...figures, ...(neverMerges ? { neverMerges } : {}) };
+  const stats = { approximateSize, approximateKeys, flow, term };
+  return { region, leader, pendingPeers, downPeers, ...stats, ...(neverMerges ? { neverMerges } : {}) };
 }
 
 /** Whether a report has an older term than the known one, and so comes from a deposed leader. */

@@ -1,6 +1,6 @@
 import type { Notes } from '../checker/notes.ts';
 import { isFitFollower, isHealthy, type OperatorPlan, planTransfer } from '../operator/operator-plan.ts';
-import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isWorthIt } from '../view/score.ts';
 import { barTo, may } from '../view/store-eligibility.ts';
@@ -9,7 +9,7 @@ import { guardLoad, type LoadGuard } from './store-loads.ts';
 
 /** A store and its score, including the influence of running operators. */
 interface Ranked {
-  readonly store: StoreFigures;
+  readonly store: PlacementStats;
   readonly score: number;
 }
 
@@ -97,7 +97,7 @@ function takeInto(
   return undefined;
 }
 
-function plan(region: RegionView, from: StoreFigures, to: StoreFigures): OperatorPlan | undefined {
+function plan(region: RegionView, from: PlacementStats, to: PlacementStats): OperatorPlan | undefined {
   const heir = region.region.peers.find(({ storeId }) => storeId === to.id);
   const reason = `store ${from.id} leads ${from.leaderCount} regions, store ${to.id} leads ${to.leaderCount}`;
   return heir === undefined

@@ -1,7 +1,7 @@
 import { isJoint } from '@flotilla/region';
 import type { Notes } from '../checker/notes.ts';
 import { isHealthy, planMoves } from '../operator/operator-plan.ts';
-import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isolationScore, isShortOfSpace, isWorthIt, sharesDisk } from '../view/score.ts';
 import { barTo, may } from '../view/store-eligibility.ts';
@@ -40,20 +40,20 @@ export const balanceRegion: Scheduler = {
 };
 
 /** The stores eligible for a duty, by rising region score including the influence of running operators. */
-function byScore(view: ClusterView, duty: 'givePeer' | 'takePeer'): StoreFigures[] {
+function byScore(view: ClusterView, duty: 'givePeer' | 'takePeer'): PlacementStats[] {
   const stores = [...view.stores.values()].filter((store) => may(duty, store, view));
   const ranked = stores.map((store) => ({ store, score: expectedScore('region', store, view) }));
   return ranked.sort((left, right) => left.score - right.score).map(({ store }) => store);
 }
 
 function giveFrom(
-  source: StoreFigures,
-  takers: readonly StoreFigures[],
+  source: PlacementStats,
+  takers: readonly PlacementStats[],
   view: ClusterView,
   upsetsLoad: LoadGuard,
   notes: Notes,
 ) {
-  const isAlone = (taker: StoreFigures) => taker.id !== source.id && taker.namespace === source.namespace;
+  const isAlone = (taker: PlacementStats) => taker.id !== source.id && taker.namespace === source.namespace;
   const targets = takers.filter((taker) => isAlone(taker) && isWorthIt('region', undefined, source, taker, view));
   if (targets.length === 0) {
     notes(
@@ -74,8 +74,8 @@ function giveFrom(
 
 function moveFrom(
   region: RegionView,
-  source: StoreFigures,
-  targets: readonly StoreFigures[],
+  source: PlacementStats,
+  targets: readonly PlacementStats[],
   view: ClusterView,
   upsetsLoad: LoadGuard,
 ) {
@@ -104,8 +104,8 @@ function isBalanced(region: RegionView, view: ClusterView): boolean {
 
 /** Whether a replica may go from one store to another without a region standing worse. */
 export function canReplace(
-  source: StoreFigures,
-  target: StoreFigures,
+  source: PlacementStats,
+  target: PlacementStats,
   { region }: RegionView,
   view: ClusterView,
 ): boolean {

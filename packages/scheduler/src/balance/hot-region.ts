@@ -1,7 +1,7 @@
 import type { Notes } from '../checker/notes.ts';
 import { placesAfter } from '../operator/influence-ledger.ts';
 import { couldLead, isHealthy, type OperatorPlan, planMoves, planTransfer } from '../operator/operator-plan.ts';
-import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { may } from '../view/store-eligibility.ts';
 import { canReplace } from './balance-region.ts';
@@ -19,7 +19,7 @@ type Share = 'led' | 'held';
 
 /** The hot regions of one store. */
 interface HotStore {
-  readonly store: StoreFigures;
+  readonly store: PlacementStats;
   readonly regions: RegionView[];
   /** Bytes a second. */
   traffic: number;
@@ -86,7 +86,7 @@ function handOver(region: RegionView, targets: readonly HotStore[], view: Cluste
 
 function move(
   region: RegionView,
-  source: StoreFigures,
+  source: PlacementStats,
   targets: readonly HotStore[],
   view: ClusterView,
   motive: HotMotive,

@@ -8,7 +8,7 @@ import {
   planMoves,
   planTransfer,
 } from '../operator/operator-plan.ts';
-import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { may, rejectsLeaders } from '../view/store-eligibility.ts';
 import type { Scheduler } from './scheduler.ts';
@@ -81,7 +81,7 @@ export const shuffleLeader: Scheduler = {
   run(view, notes) {
     if (isAtLimit(view, notes)) return undefined;
     for (const storeId of shuffled(view)) {
-      if (!may('giveLeader', view.stores.get(storeId) as StoreFigures, view)) continue;
+      if (!may('giveLeader', view.stores.get(storeId) as PlacementStats, view)) continue;
       for (const region of view.regions.sample(storeId, 'leads', view.random)) {
         if (!isHealthy(region) || view.operators.has(region.region.id)) continue;
         const heirs = region.region.peers.filter((peer) => couldLead(region, peer, view));

@@ -1,6 +1,6 @@
 import type { Notes } from '../checker/notes.ts';
 import type { OperatorPlan } from '../operator/operator-plan.ts';
-import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import { bytesPerMiB } from '../view/region-size.ts';
 import { RegionTable } from '../view/region-table.ts';
 import { balanceLeader } from './balance-leader.ts';
@@ -40,7 +40,7 @@ function narrowTo({ start, end }: ScatteredRange, view: ClusterView): ClusterVie
 }
 
 /** The store as it would be with the regions of the range alone. */
-function narrowStore(store: StoreFigures, regions: RegionTable): StoreFigures {
+function narrowStore(store: PlacementStats, regions: RegionTable): PlacementStats {
   const { leaderCount, leaderBytes, regionCount, regionBytes } = regions.holdingsOf(store.id);
   const regionSizeMiB = regionBytes / bytesPerMiB;
   const amplification = store.usedMiB === 0 || store.regionSizeMiB === 0 ? 1 : store.regionSizeMiB / store.usedMiB;

@@ -2,7 +2,7 @@ import { metapb } from '@flotilla/protocol';
 import { isJoint } from '@flotilla/region';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { couldLead, type Move, type OperatorPlan, planMoves } from '../operator/operator-plan.ts';
-import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { isolationScore } from '../view/score.ts';
 import { may } from '../view/store-eligibility.ts';
@@ -73,7 +73,7 @@ export class RegionScatterer {
       const peer = region.region.peers.find((each) => each.storeId === storeId);
       if (peer !== undefined) return couldLead(region, peer, view);
       return (
-        moves.some(({ to }) => to === storeId) && may('takeLeader', view.stores.get(storeId) as StoreFigures, view)
+        moves.some(({ to }) => to === storeId) && may('takeLeader', view.stores.get(storeId) as PlacementStats, view)
       );
     };
     // Of equal stores the one that leads already comes first, so that no change is made for nothing.

@@ -4,7 +4,7 @@ import { placesAfter } from '../operator/influence-ledger.ts';
 import type { OperatorPlan } from '../operator/operator-plan.ts';
 import { loadSettingsOf } from '../settings/placement-settings.ts';
 import { idleCores } from '../view/cluster-load.ts';
-import type { ClusterView, LoadView, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, LoadView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 
 /** A store's limit, as a multiple of its even share of what the stores use beyond idling. */
@@ -22,7 +22,7 @@ const leastWeight = 1e-6;
 
 /** A store with the load that it has once the running operators have finished. */
 export interface LoadedStore {
-  readonly store: StoreFigures;
+  readonly store: PlacementStats;
   readonly cores: number;
   /** Its part of the load of its namespace, by the stores' weights. */
   readonly evenCores: number;
@@ -45,7 +45,7 @@ export interface LoadedReplica {
 
 /** The stores in service that have reported their load, by id. */
 export function loadedStores(view: ClusterView, load: LoadView): ReadonlyMap<number, LoadedStore> {
-  const sums = new Map<number, { store: StoreFigures; cores: number; replicas: LoadedReplica[] }>();
+  const sums = new Map<number, { store: PlacementStats; cores: number; replicas: LoadedReplica[] }>();
   for (const store of view.stores.values()) {
     const cores = load.baseOf(store.id);
     if (cores === undefined || store.state !== metapb.StoreState.Up || store.isDisconnected) continue;
@@ -119,6 +119,6 @@ function replicasAfter(steps: readonly OperatorStep[], region: RegionView, load:
   return replicas;
 }
 
-function weightOf({ leaderWeight, regionWeight }: StoreFigures): number {
+function weightOf({ leaderWeight, regionWeight }: PlacementStats): number {
   return Math.max(leastWeight, (leaderWeight + regionWeight) / 2);
 }

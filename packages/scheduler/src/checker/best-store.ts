@@ -1,5 +1,5 @@
 import type { metapb } from '@flotilla/protocol';
-import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { differingLevel, isolationScore, regionScore } from '../view/score.ts';
 import { barTo } from '../view/store-eligibility.ts';
@@ -9,7 +9,7 @@ import type { Notes } from './notes.ts';
 export interface PlaceRequest {
   readonly region: RegionView;
   /** The stores of the replicas that stay. */
-  readonly staying: readonly StoreFigures[];
+  readonly staying: readonly PlacementStats[];
   /** Its isolation score has to be higher than this. */
   readonly above?: number;
   /** Whether the region lacks the replica. A nearly full store then takes it where no other can. */
@@ -25,16 +25,16 @@ const keptFreeMiB = 512;
  * The store that should get one more replica: of those that could ever, the best isolated ones; of these the least loaded one
  * that can now. Undefined when none of the best can now, as it is better to wait than to move the replica twice.
  */
-export function bestStoreFor(request: PlaceRequest, view: ClusterView, notes: Notes): StoreFigures | undefined {
+export function bestStoreFor(request: PlaceRequest, view: ClusterView, notes: Notes): PlacementStats | undefined {
   let candidates = bestIsolated(request, view, notes, (store) => !isNearlyFull(store, view));
   if (candidates.length === 0 && request.isMissing === true) {
     // A snapshot is on the disk twice while it is applied, and others may be arriving.
-    const hasRoom = ({ availableMiB, id }: StoreFigures): boolean =>
+    const hasRoom = ({ availableMiB, id }: PlacementStats): boolean =>
       availableMiB >=
       keptFreeMiB + (2 * (1 + view.operators.influenceOn(id).arriving) * request.region.approximateSize) / 2 ** 20;
     candidates = bestIsolated(request, view, () => {}, hasRoom);
   }
-  let best: StoreFigures | undefined;
+  let best: PlacementStats | undefined;
   for (const store of candidates) {
     const bar = barTo('takePeer', store, view);
     if (bar !== undefined) notes(() => `store ${store.id} would be the place, but ${bar.reason} for now`);
@@ -43,7 +43,7 @@ export function bestStoreFor(request: PlaceRequest, view: ClusterView, notes: No
   return best;
 }
 
-function isNearlyFull({ availableMiB, capacityMiB }: StoreFigures, { settings }: ClusterView): boolean {
+function isNearlyFull({ availableMiB, capacityMiB }: PlacementStats, { settings }: ClusterView): boolean {
   return capacityMiB > 0 && availableMiB / capacityMiB + settings.lowSpaceRatio < 1 - rounding;
 }
 
@@ -51,12 +51,12 @@ function bestIsolated(
   request: PlaceRequest,
   view: ClusterView,
   notes: Notes,
-  hasRoom: (store: StoreFigures) => boolean,
-): StoreFigures[] {
+  hasRoom: (store: PlacementStats) => boolean,
+): PlacementStats[] {
   const { region, staying, above = Number.NEGATIVE_INFINITY } = request;
   const namespace = view.namespaceOf(region.region);
   let bestIsolation = above;
-  let candidates: StoreFigures[] = [];
+  let candidates: PlacementStats[] = [];
   for (const store of view.stores.values()) {
     const objection =
       lastingObjection(store, region.region, namespace, staying, view) ??
@@ -75,10 +75,10 @@ function bestIsolated(
 }
 
 function lastingObjection(
-  store: StoreFigures,
+  store: PlacementStats,
   region: metapb.Region,
   namespace: string,
-  staying: readonly StoreFigures[],
+  staying: readonly PlacementStats[],
   view: ClusterView,
 ): string | undefined {
   const { settings } = view;

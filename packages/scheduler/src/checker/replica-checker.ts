@@ -1,6 +1,6 @@
 import { metapb } from '@flotilla/protocol';
 import { type OperatorPlan, planAddition, planMoves, planRemoval } from '../operator/operator-plan.ts';
-import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { highestIsolation, isolationScore, regionScore } from '../view/score.ts';
 import { isDown } from '../view/store-eligibility.ts';
@@ -40,7 +40,7 @@ export function checkReplicas(region: RegionView, view: ClusterView, notes: Note
 function noteSilentStores({ region }: RegionView, view: ClusterView, notes: Notes): void {
   const { maxStoreDownSec, removeDownReplica } = view.settings;
   for (const { storeId } of region.peers) {
-    const store = view.stores.get(storeId) as StoreFigures;
+    const store = view.stores.get(storeId) as PlacementStats;
     if (!store.isDisconnected || store.state !== Up || !removeDownReplica || isDown(store, view)) continue;
     notes(
       () =>
@@ -76,7 +76,7 @@ const replaceLeaving: Rule = (region, view, notes) => {
   }
   if (peers.some((peer) => isLearner(peer) && !isOnLearnerStore(peer, view))) return undefined;
   for (const peer of peers) {
-    const store = view.stores.get(peer.storeId) as StoreFigures;
+    const store = view.stores.get(peer.storeId) as PlacementStats;
     if (store.state === Up) continue;
     const plan = replace(region, peer, `store ${store.id} is leaving`, view, notes);
     if (plan !== undefined) return plan;
@@ -148,7 +148,7 @@ function replace(
 /** The voter that stands worst: the lowest isolation from the others, and of equals the fullest store. */
 function worstOf(voters: readonly metapb.Peer[], { region }: RegionView, view: ClusterView) {
   const judged = voters.map((peer) => {
-    const store = view.stores.get(peer.storeId) as StoreFigures;
+    const store = view.stores.get(peer.storeId) as PlacementStats;
     const isolation = isolationScore(store, storesOf(region.peers, view, peer), view);
     return { peer, isolation, score: regionScore(store, view) };
   });
@@ -158,8 +158,8 @@ function worstOf(voters: readonly metapb.Peer[], { region }: RegionView, view: C
   });
 }
 
-function storesOf(peers: readonly metapb.Peer[], view: ClusterView, except?: metapb.Peer): StoreFigures[] {
-  return peers.filter((peer) => peer !== except).map(({ storeId }) => view.stores.get(storeId) as StoreFigures);
+function storesOf(peers: readonly metapb.Peer[], view: ClusterView, except?: metapb.Peer): PlacementStats[] {
+  return peers.filter((peer) => peer !== except).map(({ storeId }) => view.stores.get(storeId) as PlacementStats);
 }
 
 function isLearner({ role }: metapb.Peer): boolean {

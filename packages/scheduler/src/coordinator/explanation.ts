@@ -6,7 +6,7 @@ import { keptNotes, unread } from '../checker/notes.ts';
 import { checkRegion, type RegionCheckerName, regionCheckers } from '../checker/region-checkers.ts';
 import type { OperatorPlan } from '../operator/operator-plan.ts';
 import type { ScheduledOperator } from '../operator/running-operator.ts';
-import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isWorthIt } from '../view/score.ts';
 import { barTo } from '../view/store-eligibility.ts';
@@ -105,11 +105,11 @@ function considerMoves(region: RegionView, view: ClusterView): Consideration {
   return { by: 'balance-region', decision: undefined, notes };
 }
 
-function scoresOf(store: StoreFigures, sources: readonly StoreFigures[], view: ClusterView): string {
+function scoresOf(store: PlacementStats, sources: readonly PlacementStats[], view: ClusterView): string {
   const others = sources.map((source) => `${score('region', source, view)} of store ${source.id}`).join(', ');
   return `score ${score('region', store, view)}, against ${others}`;
 }
 
-function score(load: 'leader' | 'region', store: StoreFigures, view: ClusterView): string {
+function score(load: 'leader' | 'region', store: PlacementStats, view: ClusterView): string {
   return expectedScore(load, store, view).toFixed(load === 'leader' ? 1 : 0);
 }

@@ -10,7 +10,7 @@
 import { metapb } from '@flotilla/protocol';
 import { lossesSurvivedBy } from '@flotilla/scheduler-client';
 import type { PlacementSettings } from '../settings/placement-settings.ts';
-import type { StoreFigures } from '../view/cluster-view.ts';
+import type { PlacementStats } from '../view/cluster-view.ts';
 import { isolationScore } from '../view/score.ts';
 
 /** The members that every cluster should have at least, however few replicas it keeps. */
@@ -38,7 +38,7 @@ export interface PlannedMember {
   /** Whether the member runs in a storage node. A person has placed any other, and only a person removes it. */
   readonly isInNode: boolean;
   /** The store at the member's address, if one is known. */
-  readonly store: StoreFigures | undefined;
+  readonly store: PlacementStats | undefined;
   /** Whether that store is leaving, and waits only for the member. */
   readonly isStoreEmptied: boolean;
 }
@@ -67,7 +67,7 @@ export function hasVacancy(facts: MemberFacts): boolean {
 }
 
 /** Whether the node of `store` should get a member: for a vacancy, or because it lies further from the other members than one of them does. */
-export function isWelcome(store: StoreFigures | undefined, facts: MemberFacts): boolean {
+export function isWelcome(store: PlacementStats | undefined, facts: MemberFacts): boolean {
   if (hasVacancy(facts)) return true;
   const { members, settings } = facts;
   if (store?.state !== Up || store.rosterRole === 'learner' || !settings.locationReplacement) return false;
@@ -165,7 +165,7 @@ function withoutWorst(members: readonly PlannedMember[], facts: MemberFacts): Pl
     .slice(1);
 }
 
-function isolationOf(store: StoreFigures | undefined, others: readonly PlannedMember[], facts: MemberFacts): number {
+function isolationOf(store: PlacementStats | undefined, others: readonly PlannedMember[], facts: MemberFacts): number {
   const stores = others.flatMap((other) => other.store ?? []);
   return store === undefined ? 0 : isolationScore(store, stores, facts);
 }

@@ -2,7 +2,7 @@ import { type flotillapb, metapb } from '@flotilla/protocol';
 import type { Clock } from '@flotilla/runtime';
 import { memberAddress } from '@flotilla/scheduler-client';
 import type { SchedulerCore } from '../scheduler-core.ts';
-import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import {
   hasVacancy,
   isWelcome,
@@ -52,7 +52,7 @@ export class MemberPlanner {
     const isVacant = hasVacancy(facts);
     if (!isVacant) this.#vacantSinceMs = nowMs;
     // A new leader has heard from no store yet, so silence counts from the start of its term.
-    const couldVolunteer = (store: StoreFigures): boolean =>
+    const couldVolunteer = (store: PlacementStats): boolean =>
       store.state === Up &&
       (!store.isDisconnected || store.silentSec * 1000 < volunteersWithinMs) &&
       !facts.members.some((member) => member.store === store);
@@ -62,7 +62,7 @@ export class MemberPlanner {
     return step;
   }
 
-  #facts(stores: ReadonlyMap<string, StoreFigures>, { settings }: ClusterView): MemberFacts {
+  #facts(stores: ReadonlyMap<string, PlacementStats>, { settings }: ClusterView): MemberFacts {
     const emptied = this.#core.emptiedStores().map(({ id }) => id);
     const members = this.#describeMembers().map(({ isAlive, isLeader, isVoter, member, missingChanges, silentMs }) => {
       const store = stores.get((member && memberAddress(member)) ?? 'none');
@@ -82,12 +82,12 @@ export class MemberPlanner {
   }
 
   /** Removed stores keep their address, and count only where no other store has it. */
-  #storesByAddress({ stores: figures }: ClusterView): Map<string, StoreFigures> {
-    const byAddress = new Map<string, StoreFigures>();
+  #storesByAddress({ stores: stats }: ClusterView): Map<string, PlacementStats> {
+    const byAddress = new Map<string, PlacementStats>();
     if (!this.#core.isBootstrapped) return byAddress;
     for (const { store } of this.#core.getAllStores()) {
       if (store.address === '' || (store.state === Tombstone && byAddress.has(store.address))) continue;
-      byAddress.set(store.address, figures.get(store.id) as StoreFigures);
+      byAddress.set(store.address, stats.get(store.id) as PlacementStats);
     }
     return byAddress;
   }

@@ -1,7 +1,7 @@
 import { eraftpb, metapb } from '@flotilla/protocol';
 import { epochOf } from '@flotilla/region';
 import type { OperatorStep } from '@flotilla/scheduler-client';
-import type { ClusterView, OperatorKind, StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, OperatorKind, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { leaderScore, sharedLevels } from '../view/score.ts';
 import { may } from '../view/store-eligibility.ts';
@@ -168,7 +168,8 @@ export function heirOf(view: RegionView, peers: readonly metapb.Peer[], cluster:
 
 /** The peer on the store with the lowest leader score. */
 export function leastLedBy(peers: readonly metapb.Peer[], cluster: ClusterView): metapb.Peer | undefined {
-  const score = ({ storeId }: metapb.Peer): number => leaderScore(cluster.stores.get(storeId) as StoreFigures, cluster);
+  const score = ({ storeId }: metapb.Peer): number =>
+    leaderScore(cluster.stores.get(storeId) as PlacementStats, cluster);
   return peers.reduce<metapb.Peer | undefined>(
     (best, peer) => (best === undefined || score(peer) < score(best) ? peer : best),
     undefined,

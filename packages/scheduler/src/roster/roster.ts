@@ -10,7 +10,7 @@ import type { DurableWriter } from '../durable-writer.ts';
 import { hasPeer } from '../operator/operator-plan.ts';
 import type { StateReader } from '../state-storage.ts';
 import type { StoreRegistry } from '../store-registry.ts';
-import type { StoreFigures } from '../view/cluster-view.ts';
+import type { PlacementStats } from '../view/cluster-view.ts';
 import type { RegionTable } from '../view/region-table.ts';
 import {
   addressOf,
@@ -59,7 +59,7 @@ export class Roster {
     return this.#unstarted().find(({ peerUrls }) => peerUrls.map(addressOf).includes(address))?.id;
   }
 
-  roleOf(store: metapb.Store): StoreFigures['rosterRole'] {
+  roleOf(store: metapb.Store): PlacementStats['rosterRole'] {
     if (!holdsAllData(store)) return undefined;
     if (this.#isLearner(store)) return 'learner';
     return this.#isEtcdCluster() ? 'voter' : undefined;

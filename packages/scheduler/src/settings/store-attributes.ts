@@ -1,6 +1,6 @@
 import { SchedulerError } from '@flotilla/scheduler-client';
 
-/** The attributes of a store that an administrator sets. All its other figures are measured. */
+/** The attributes of a store that an administrator sets. All its other stats are measured. */
 export interface StoreAttributes {
   /** Where the store is and what it is for, such as `zone: north`. Letter case does not matter. They win over the node's own labels. */
   readonly labels: Readonly<Record<string, string>>;

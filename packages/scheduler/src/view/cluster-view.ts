@@ -6,7 +6,7 @@ import type { LoadCut } from './load-cut.ts';
 import type { RegionTable } from './region-table.ts';
 
 /** A store as decisions see it. */
-export interface StoreFigures {
+export interface PlacementStats {
   readonly id: number;
   readonly state: metapb.StoreState;
   /** Seconds since its last heartbeat. */
@@ -88,7 +88,7 @@ export interface LoadView {
   readonly isLastingOrPaused: boolean;
   /** Whether a region was moved or split for its load within the load window. */
   readonly isInMotion: boolean;
-  /** Whether a store's latest report shows it busy. The other figures are means, which outlast a load. */
+  /** Whether a store's latest report shows it busy. The other stats are means, which outlast a load. */
   isBusyNow(storeId: number): boolean;
   /** The cores of a store that belong to none of the regions below; `undefined` until the store has reported. */
   baseOf(storeId: number): number | undefined;
@@ -118,7 +118,7 @@ export interface ClusterView {
   readonly settings: PlacementSettings;
   readonly random: Random;
   /** By id, rising. */
-  readonly stores: ReadonlyMap<number, StoreFigures>;
+  readonly stores: ReadonlyMap<number, PlacementStats>;
   readonly regions: RegionTable;
   /** The traffic in bytes, by which hot regions are balanced where `load` is unset. */
   readonly heat: HeatView;

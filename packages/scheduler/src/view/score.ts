@@ -1,4 +1,4 @@
-import type { ClusterView, Influence, StoreFigures } from './cluster-view.ts';
+import type { ClusterView, Influence, PlacementStats } from './cluster-view.ts';
 import { bytesPerMiB, sizeInMiB } from './region-size.ts';
 import type { RegionView } from './region-view.ts';
 
@@ -18,7 +18,7 @@ const leadersTolerated = 5;
 const leastFreeMiB = 512;
 
 /** How loaded a store is with leaders, with `delta` more than it has. */
-export function leaderScore(store: StoreFigures, { settings }: Pick<ClusterView, 'settings'>, delta = 0): number {
+export function leaderScore(store: PlacementStats, { settings }: Pick<ClusterView, 'settings'>, delta = 0): number {
   const leaders = settings.leaderSchedulePolicy === 'size' ? store.leaderSizeMiB : store.leaderCount;
   return (leaders + delta) / Math.max(leastWeight, store.leaderWeight);
 }
@@ -27,11 +27,11 @@ export function leaderScore(store: StoreFigures, { settings }: Pick<ClusterView,
  * How loaded a store is with replicas, with `delta` MiB more than it has. While there is plenty of free space, that is their size;
  * where there is little, it is 2^30 minus the free space; in between a straight line joins both.
  */
-export function regionScore(store: StoreFigures, { settings }: Pick<ClusterView, 'settings'>, delta = 0): number {
+export function regionScore(store: PlacementStats, { settings }: Pick<ClusterView, 'settings'>, delta = 0): number {
   return regionLoad(store, settings, delta) / Math.max(leastWeight, store.regionWeight);
 }
 
-function regionLoad(store: StoreFigures, settings: ClusterView['settings'], delta: number): number {
+function regionLoad(store: PlacementStats, settings: ClusterView['settings'], delta: number): number {
   const { regionSizeMiB, usedMiB, availableMiB, capacityMiB } = store;
   // What a MiB of regions takes on the disk, where files may be compressed or not only the store's.
   const amplification = regionSizeMiB === 0 || usedMiB === 0 ? 1 : regionSizeMiB / usedMiB;
@@ -51,8 +51,8 @@ function regionLoad(store: StoreFigures, settings: ClusterView['settings'], delt
  * differ. A label that either lacks makes no difference.
  */
 export function isolationScore(
-  { labels }: StoreFigures,
-  others: readonly StoreFigures[],
+  { labels }: PlacementStats,
+  others: readonly PlacementStats[],
   { settings }: Pick<ClusterView, 'settings'>,
 ): number {
   const levels = settings.locationLabels;
@@ -79,8 +79,8 @@ export function sharedLevels(one: number, other: number, { settings, stores }: C
 
 /** The first of the levels in which two stores differ. */
 export function differingLevel(
-  left: StoreFigures['labels'],
-  right: StoreFigures['labels'],
+  left: PlacementStats['labels'],
+  right: PlacementStats['labels'],
   levels: readonly string[],
 ): number | undefined {
   for (const [level, name] of levels.entries()) {
@@ -91,7 +91,7 @@ export function differingLevel(
 }
 
 /** A store's score once the running operators have finished. */
-export function expectedScore(load: Load, store: StoreFigures, view: ClusterView): number {
+export function expectedScore(load: Load, store: PlacementStats, view: ClusterView): number {
   return scoreOf(load, store, view, influenceOf(load, view.operators.influenceOn(store.id), view));
 }
 
@@ -103,19 +103,19 @@ export function expectedScore(load: Load, store: StoreFigures, view: ClusterView
 export function isWorthIt(
   load: Load,
   region: RegionView | undefined,
-  source: StoreFigures,
-  target: StoreFigures,
+  source: PlacementStats,
+  target: PlacementStats,
   view: ClusterView,
 ): boolean {
   const tolerance = toleranceOf(load, region, view);
-  const under = (store: StoreFigures) => Math.abs(influenceOf(load, view.operators.influenceOn(store.id), view));
+  const under = (store: PlacementStats) => Math.abs(influenceOf(load, view.operators.influenceOn(store.id), view));
   if (load === 'region' && sharesDisk(source, target)) {
-    const sizeOf = (store: StoreFigures, delta: number): number =>
+    const sizeOf = (store: PlacementStats, delta: number): number =>
       (store.regionSizeMiB + delta) / Math.max(leastWeight, store.regionWeight);
     const isFuller = sizeOf(source, -under(source) - tolerance) > sizeOf(target, under(target) + tolerance);
     return isFuller && (region === undefined || hasRoomFor(region, source, target, view));
   }
-  const swung = (store: StoreFigures, sign: 1 | -1): StoreFigures =>
+  const swung = (store: PlacementStats, sign: 1 | -1): PlacementStats =>
     load === 'leader' ? store : { ...store, availableMiB: store.availableMiB + sign * (store.spaceSwingMiB ?? 0) };
   return (
     scoreOf(load, swung(source, 1), view, -under(source) - tolerance) >
@@ -124,17 +124,22 @@ export function isWorthIt(
 }
 
 /** Whether two stores keep their data on the same file system, so that a move between them frees no space. */
-export function sharesDisk(left: StoreFigures, right: StoreFigures): boolean {
+export function sharesDisk(left: PlacementStats, right: PlacementStats): boolean {
   return left.diskId !== undefined && left.diskId === right.diskId;
 }
 
 /** Whether a store's disk is fuller than `lowSpaceRatio`, with `delta` MiB more than it has. */
-export function isShortOfSpace(store: StoreFigures, { settings }: Pick<ClusterView, 'settings'>, delta = 0): boolean {
+export function isShortOfSpace(store: PlacementStats, { settings }: Pick<ClusterView, 'settings'>, delta = 0): boolean {
   return store.capacityMiB > 0 && store.availableMiB - delta <= (1 - settings.lowSpaceRatio) * store.capacityMiB;
 }
 
 /** Whether the target's disk allows a move that no repair needs. */
-export function hasRoomFor(region: RegionView, source: StoreFigures, target: StoreFigures, view: ClusterView): boolean {
+export function hasRoomFor(
+  region: RegionView,
+  source: PlacementStats,
+  target: PlacementStats,
+  view: ClusterView,
+): boolean {
   const arrivingMiB = Math.max(0, view.operators.influenceOn(target.id).regionSizeMiB) + sizeInMiB(region);
   if (!isShortOfSpace(target, view, arrivingMiB + (target.spaceSwingMiB ?? 0))) return true;
   return sharesDisk(source, target) && target.availableMiB - 3 * arrivingMiB >= leastFreeMiB;
@@ -168,7 +173,7 @@ function mostRegionsOf(stores: ClusterView['stores']): number {
   return most;
 }
 
-function scoreOf(load: Load, store: StoreFigures, view: ClusterView, delta: number): number {
+function scoreOf(load: Load, store: PlacementStats, view: ClusterView, delta: number): number {
   return load === 'leader' ? leaderScore(store, view, delta) : regionScore(store, view, delta);
 }
 

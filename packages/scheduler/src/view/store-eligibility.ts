@@ -1,5 +1,5 @@
 import { metapb } from '@flotilla/protocol';
-import type { ClusterView, StoreFigures } from './cluster-view.ts';
+import type { ClusterView, PlacementStats } from './cluster-view.ts';
 
 /** Something that a store may do or not. */
 export type Duty = 'giveLeader' | 'takeLeader' | 'givePeer' | 'takePeer';
@@ -13,7 +13,7 @@ export interface Bar {
 
 const { Offline, Tombstone } = metapb.StoreState;
 
-/** The inputs to a store's eligibility other than its own figures. */
+/** The inputs to a store's eligibility other than its own stats. */
 export type EligibilityContext = Pick<ClusterView, 'settings' | 'operators' | 'isPaused' | 'isSlow'>;
 
 /** The conditions that a store can be in, and the duties that each one bars. */
@@ -21,7 +21,7 @@ const conditions: readonly (readonly [
   reason: string,
   isLasting: boolean,
   bars: readonly Duty[],
-  holds: (store: StoreFigures, view: EligibilityContext) => boolean,
+  holds: (store: PlacementStats, view: EligibilityContext) => boolean,
 ])[] = [
   ['is gone', true, ['giveLeader', 'takeLeader', 'givePeer', 'takePeer'], ({ state }) => state === Tombstone],
   ['is leaving', true, ['takeLeader', 'takePeer'], ({ state }) => state === Offline],
@@ -44,7 +44,7 @@ const conditions: readonly (readonly [
 ];
 
 /** The condition that bars a store from a duty, if any. Lasting conditions take precedence over temporary ones. */
-export function barTo(duty: Duty, store: StoreFigures, view: EligibilityContext): Bar | undefined {
+export function barTo(duty: Duty, store: PlacementStats, view: EligibilityContext): Bar | undefined {
   for (const [reason, isLasting, bars, holds] of conditions) {
     if (bars.includes(duty) && holds(store, view)) return { reason, isLasting };
   }
@@ -52,28 +52,28 @@ export function barTo(duty: Duty, store: StoreFigures, view: EligibilityContext)
 }
 
 /** Whether nothing bars the store from the duty. */
-export function may(duty: Duty, store: StoreFigures, view: EligibilityContext): boolean {
+export function may(duty: Duty, store: PlacementStats, view: EligibilityContext): boolean {
   return barTo(duty, store, view) === undefined;
 }
 
 /** Whether a store has been silent for so long that its replicas are to be replaced. */
-export function isDown({ silentSec }: StoreFigures, { settings }: Pick<ClusterView, 'settings'>): boolean {
+export function isDown({ silentSec }: PlacementStats, { settings }: Pick<ClusterView, 'settings'>): boolean {
   return silentSec >= settings.maxStoreDownSec;
 }
 
 /** Whether the store has a label of those that must not lead. */
-export function rejectsLeaders({ labels }: StoreFigures, { settings }: Pick<ClusterView, 'settings'>): boolean {
+export function rejectsLeaders({ labels }: PlacementStats, { settings }: Pick<ClusterView, 'settings'>): boolean {
   return settings.rejectLeader.some(({ key, value }) => labels.get(key.toLowerCase()) === value.toLowerCase());
 }
 
-function hasTooManySnapshots({ snapshots }: StoreFigures, { settings }: EligibilityContext): boolean {
+function hasTooManySnapshots({ snapshots }: PlacementStats, { settings }: EligibilityContext): boolean {
   return settings.maxSnapshotCount > 0 && snapshots > settings.maxSnapshotCount;
 }
 
-function hasTooManyPendingPeers({ pendingPeers }: StoreFigures, { settings }: EligibilityContext): boolean {
+function hasTooManyPendingPeers({ pendingPeers }: PlacementStats, { settings }: EligibilityContext): boolean {
   return settings.maxPendingPeerCount > 0 && pendingPeers > settings.maxPendingPeerCount;
 }
 
-function hasTooManyArriving({ id }: StoreFigures, { settings, operators }: EligibilityContext): boolean {
+function hasTooManyArriving({ id }: PlacementStats, { settings, operators }: EligibilityContext): boolean {
   return settings.maxAddsPerStore > 0 && operators.influenceOn(id).arriving >= settings.maxAddsPerStore;
 }

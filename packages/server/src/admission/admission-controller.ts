@@ -101,10 +101,10 @@ export class AdmissionController {
     this.spell.note(calls);
   }
 
-  figures(): AdmissionControllerStats {
+  stats(): AdmissionControllerStats {
     const { passes, reads, writes } = this.workQueues;
     return {
-      workQueues: { writes: writes.figures(), reads: reads.figures(), passes: passes.figures() },
+      workQueues: { writes: writes.stats(), reads: reads.stats(), passes: passes.stats() },
       refusedByClients: this.#refusedByClients,
     };
   }

@@ -179,7 +179,7 @@ export class WorkQueue implements TicketIssuer {
     this.#endTurnSoon();
   }
 
-  figures(): WorkQueueStats {
+  stats(): WorkQueueStats {
     return {
       limit: Math.ceil(this.#limit.value),
       working: this.#workingWeight,

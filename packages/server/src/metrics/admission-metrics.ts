@@ -3,17 +3,17 @@ import type { AdmissionController } from '../admission/admission-controller.ts';
 import type { WorkQueueStats } from '../admission/work-queue.ts';
 import { ScrapedMetrics } from './scraped-metrics.ts';
 
-/** Adds the figures of a store's admission controller to `registry`. The label `work` is `writes`, `reads` or `passes`. */
-export function registerAdmissionMetrics(registry: Registry, admission: Pick<AdmissionController, 'figures'>): void {
+/** Adds the stats of a store's admission controller to `registry`. The label `work` is `writes`, `reads` or `passes`. */
+export function registerAdmissionMetrics(registry: Registry, admission: Pick<AdmissionController, 'stats'>): void {
   const metrics = new ScrapedMetrics(registry, 'flotilla_admission_');
-  const workQueues = () => Object.entries(admission.figures().workQueues);
-  const byWorkQueue = (read: (figures: WorkQueueStats) => number) => () =>
-    workQueues().map(([work, figures]) => [{ work }, read(figures)] as const);
+  const workQueues = () => Object.entries(admission.stats().workQueues);
+  const byWorkQueue = (read: (stats: WorkQueueStats) => number) => () =>
+    workQueues().map(([work, stats]) => [{ work }, read(stats)] as const);
   const gauge = (name: string, help: string, field: 'limit' | 'working' | 'waiting' | 'waitingBytes'): void =>
     metrics.gauge(
       name,
       help,
-      byWorkQueue((figures) => figures[field]),
+      byWorkQueue((stats) => stats[field]),
       ['work'],
     );
   gauge(
@@ -48,12 +48,12 @@ export function registerAdmissionMetrics(registry: Registry, admission: Pick<Adm
   metrics.counter(
     'refused_by_clients_total',
     'Calls that clients have ended with a refusal for overload. A client reports each to one of its stores.',
-    () => admission.figures().refusedByClients,
+    () => admission.stats().refusedByClients,
   );
 }
 
 /** What the clients of a database know of their own admission. */
-export interface CallFigures {
+export interface CallStats {
   readonly limit: number;
   readonly waiting: number;
   readonly waited: number;
@@ -61,10 +61,10 @@ export interface CallFigures {
   readonly refused: number;
 }
 
-/** Adds the figures of one database's clients to `registry`. */
-export function registerClientMetrics(registry: Registry, read: () => readonly CallFigures[]): void {
+/** Adds the stats of one database's clients to `registry`. */
+export function registerClientMetrics(registry: Registry, read: () => readonly CallStats[]): void {
   const metrics = new ScrapedMetrics(registry, 'flotilla_client_');
-  const sumOf = (field: keyof CallFigures) => () => read().reduce((sum, figures) => sum + figures[field], 0);
+  const sumOf = (field: keyof CallStats) => () => read().reduce((sum, stats) => sum + stats[field], 0);
   metrics.gauge('waiting_calls', 'Calls of this program that wait for their turn.', sumOf('waiting'));
   metrics.gauge(
     'call_limit',

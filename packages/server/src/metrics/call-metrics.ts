@@ -7,7 +7,7 @@ import { ScrapedMetrics } from './scraped-metrics.ts';
 const boundsMs = [0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000] as const;
 
 /** The calls of one method. */
-class MethodFigures {
+class MethodStats {
   readonly method: string;
   readonly calls = new Map<number, number>();
   /** Calls in each bucket; the last has those beyond all bounds. */
@@ -28,11 +28,11 @@ class MethodFigures {
 }
 
 /**
- * Adds the figures of calls to `registry`; the observer is handed to the services. Calls are counted here and reported
+ * Adds the stats of calls to `registry`; the observer is handed to the services. Calls are counted here and reported
  * at each scrape, because the library's own metrics cost more for each call than the call's command itself.
  */
 export function registerCallMetrics(registry: Registry): CallObserver {
-  const methods = new Map<string, MethodFigures>();
+  const methods = new Map<string, MethodStats>();
   const metrics = new ScrapedMetrics(registry, 'flotilla_grpc_');
   const counts = () =>
     [...methods.values()].flatMap(({ calls, method }) => [...calls].map(([code, n]) => [{ method, code }, n] as const));
@@ -43,19 +43,19 @@ export function registerCallMetrics(registry: Registry): CallObserver {
     ['method', 'code'],
   );
   metrics.histogram('call_seconds', 'How long single-request gRPC calls took, by method.', (name) =>
-    [...methods.values()].flatMap((figures) => valuesOf(name, figures)),
+    [...methods.values()].flatMap((stats) => valuesOf(name, stats)),
   );
   return (path, statusCode, durationMs, answer) => {
-    let figures = methods.get(path);
-    if (figures === undefined) {
-      figures = new MethodFigures(path);
-      methods.set(path, figures);
+    let stats = methods.get(path);
+    if (stats === undefined) {
+      stats = new MethodStats(path);
+      methods.set(path, stats);
     }
-    figures.add(statusCode || codeOfAnswer(answer), durationMs);
+    stats.add(statusCode || codeOfAnswer(answer), durationMs);
   };
 }
 
-function valuesOf(name: string, { buckets, method, totalMs }: MethodFigures): MetricValueWithName<string>[] {
+function valuesOf(name: string, { buckets, method, totalMs }: MethodStats): MetricValueWithName<string>[] {
   const values: MetricValueWithName<string>[] = [];
   let cumulative = 0;
   for (const [index, boundMs] of boundsMs.entries()) {

@@ -1,12 +1,12 @@
 import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import { Gauge, type Registry } from 'prom-client';
 
-/** How a collector gets its figures. */
+/** How a collector gets its stats. */
 export interface CollectorOptions {
   /** The value of the label `collector`. */
   readonly name: string;
   readonly runtime: Runtime;
-  /** Renews the figures, which its owner keeps. Resolves with whether they are complete. */
+  /** Renews the stats, which its owner keeps. Resolves with whether they are complete. */
   readonly gather: (signal: AbortSignal) => Promise<boolean>;
   /** For how long a scrape waits. */
   readonly waitMs?: number | undefined;
@@ -21,7 +21,7 @@ const gatheringMs = 60_000;
 const collectorsOf = new WeakMap<Registry, Collector[]>();
 
 /**
- * Gathers figures that take time or can fail, and tells in two series how that went. A gathering that outlasts its scrape goes on, and serves the next.
+ * Gathers stats that take time or can fail, and tells in two series how that went. A gathering that outlasts its scrape goes on, and serves the next.
  *
  * Invariant: one gathering is under way at a time, since each that hangs on a disk keeps a thread of the pool.
  */
@@ -77,7 +77,7 @@ export class Collector {
   static #register(registry: Registry): Collector[] {
     const collectors: Collector[] = [];
     collectorsOf.set(registry, collectors);
-    const add = (name: string, help: string, figureOf: (collector: Collector, isComplete: boolean) => number): void => {
+    const add = (name: string, help: string, statOf: (collector: Collector, isComplete: boolean) => number): void => {
       const gauge: Gauge = new Gauge({
         name,
         help,
@@ -85,7 +85,7 @@ export class Collector {
         registers: [registry],
         async collect() {
           const set = async (one: Collector) =>
-            gauge.set({ collector: one.#options.name }, figureOf(one, await one.refresh()));
+            gauge.set({ collector: one.#options.name }, statOf(one, await one.refresh()));
           await Promise.all(collectors.map(set));
         },
       });

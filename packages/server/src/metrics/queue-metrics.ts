@@ -5,7 +5,7 @@ import { Collector, type CollectorOptions } from './collector.ts';
 
 /** A single slow queue fails by its own time, before the others are given up. */
 const queueTimeoutMs = 3_000;
-/** The figures of a queue that cannot be read are reported for this long, so that its alert goes on. */
+/** The stats of a queue that cannot be read are reported for this long, so that its alert goes on. */
 const keptMs = 300_000;
 const states = ['waiting', 'delayed', 'active', 'failed'] as const;
 

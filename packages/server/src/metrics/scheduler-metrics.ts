@@ -11,7 +11,7 @@ export interface SchedulerMetrics {
   readonly observe: CallObserver;
 }
 
-/** The status that metrics are read from. A figure that is left out counts as 0. */
+/** The status that metrics are read from. A stat that is left out counts as 0. */
 type MeasuredStatus = Omit<SchedulerStatus, 'refusedRegionCount'> & {
   readonly refusedRegionCount?: number;
   readonly isLeading?: boolean;
@@ -25,7 +25,7 @@ export function createSchedulerMetrics(core: { status(): MeasuredStatus }): Sche
 }
 
 /**
- * Adds the figures of a scheduler's member to `registry`. While `statusOf` gives nothing, as in a node that runs no member, the series have
+ * Adds the stats of a scheduler's member to `registry`. While `statusOf` gives nothing, as in a node that runs no member, the series have
  * no samples: a 0 would read as a failed scheduler.
  */
 export function registerSchedulerMetrics(registry: Registry, statusOf: () => MeasuredStatus | undefined): void {

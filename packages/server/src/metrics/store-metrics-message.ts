@@ -1,14 +1,14 @@
 import { flotillapb } from '@flotilla/protocol';
 import type { LatencySummary, StoreMetricsSnapshot } from '@flotilla/raftstore';
-import { storeCounters, storeGauges, storeLatencies } from './store-figures.ts';
+import { storeCounters, storeGauges, storeLatencies } from './store-stats.ts';
 
-/** A store's figures as the admin service tells them. */
-export function storeMetricsMessage(figures: StoreMetricsSnapshot): flotillapb.StoreMetrics {
+/** A store's stats as the admin service tells them. */
+export function storeMetricsMessage(stats: StoreMetricsSnapshot): flotillapb.StoreMetrics {
   return {
-    latencies: storeLatencies.map(({ field, name }) => latencyMessage(name, figures[field])),
-    counters: storeCounters.map(({ field, name }) => ({ name, value: figures[field] ?? 0 })),
-    gauges: storeGauges.map(({ field, name }) => ({ name, value: figures[field] ?? 0 })),
-    workers: Object.entries(figures.workers).map(([name, stats]) => flotillapb.WorkerStatus.create({ name, ...stats })),
+    latencies: storeLatencies.map(({ field, name }) => latencyMessage(name, stats[field])),
+    counters: storeCounters.map(({ field, name }) => ({ name, value: stats[field] ?? 0 })),
+    gauges: storeGauges.map(({ field, name }) => ({ name, value: stats[field] ?? 0 })),
+    workers: Object.entries(stats.workers).map(([name, worker]) => flotillapb.WorkerStatus.create({ name, ...worker })),
   };
 }
 

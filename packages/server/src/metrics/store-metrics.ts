@@ -5,8 +5,8 @@ import { admissionControllerOf } from '../admission/admission-controller.ts';
 import { registerAdmissionMetrics } from './admission-metrics.ts';
 import { registerLoadMetrics } from './load-metrics.ts';
 import { ScrapedMetrics } from './scraped-metrics.ts';
-import { storeCounters, storeGauges, storeLatencies } from './store-figures.ts';
 import { histogramValuesOf } from './store-histogram.ts';
+import { storeCounters, storeGauges, storeLatencies } from './store-stats.ts';
 
 /** The part of a store that metrics are read from. */
 export interface MeasuredStore extends Pick<RaftStoreHandle, 'status'> {
@@ -14,7 +14,7 @@ export interface MeasuredStore extends Pick<RaftStoreHandle, 'status'> {
   metrics?(): StoreMetricsSnapshot;
 }
 
-/** Adds a store's figures to `registry`, with those of its admission controller if that is open; they are read from the store at each scrape. */
+/** Adds a store's stats to `registry`, with those of its admission controller if that is open; they are read from the store at each scrape. */
 export function registerStoreMetrics(registry: Registry, store: MeasuredStore): void {
   const scraped = new ScrapedMetrics(registry, 'flotilla_store_');
   registerRegionGauges(scraped, store);
@@ -26,8 +26,8 @@ export function registerStoreMetrics(registry: Registry, store: MeasuredStore): 
   const { metrics } = store;
   if (metrics === undefined) return;
   const read = (): StoreMetricsSnapshot => metrics.call(store);
-  registerStoreFigures(scraped, read);
-  registerWorkerFigures(scraped, read);
+  registerStoreStats(scraped, read);
+  registerWorkerStats(scraped, read);
 }
 
 function registerRegionGauges(metrics: ScrapedMetrics, store: MeasuredStore): void {
@@ -49,7 +49,7 @@ function registerRegionGauges(metrics: ScrapedMetrics, store: MeasuredStore): vo
   });
 }
 
-function registerStoreFigures(metrics: ScrapedMetrics, read: () => StoreMetricsSnapshot): void {
+function registerStoreStats(metrics: ScrapedMetrics, read: () => StoreMetricsSnapshot): void {
   for (const { field, name, help } of storeCounters) metrics.counter(`${name}_total`, help, () => read()[field] ?? 0);
   for (const { field, name, help } of storeGauges) metrics.gauge(name, help, () => read()[field] ?? 0);
   for (const { field, name, help } of storeLatencies) {
@@ -57,7 +57,7 @@ function registerStoreFigures(metrics: ScrapedMetrics, read: () => StoreMetricsS
   }
 }
 
-function registerWorkerFigures(metrics: ScrapedMetrics, read: () => StoreMetricsSnapshot): void {
+function registerWorkerStats(metrics: ScrapedMetrics, read: () => StoreMetricsSnapshot): void {
   const workers = () => Object.entries(read().workers);
   const byWorker = (field: 'replaced' | 'pending') => () =>
     workers().map(([worker, stats]) => [{ worker }, stats[field]] as const);

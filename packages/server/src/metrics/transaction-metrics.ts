@@ -1,4 +1,4 @@
-import type { TransactionFigures, TransactionStore } from '@flotilla/transaction/store';
+import type { TransactionStats, TransactionStore } from '@flotilla/transaction/store';
 import type { Registry } from 'prom-client';
 import { ScrapedMetrics, snakeCase } from './scraped-metrics.ts';
 
@@ -15,22 +15,22 @@ const counters = {
   nearbyRefusals: 'Requests with maxStaleMs that a replica on this node left to another replica or to the leader.',
   nearbyWaits: 'Requests with maxStaleMs that waited for a newer watermark.',
   watermarks: 'Watermarks that leaders on this node established for reads with maxStaleMs.',
-} satisfies Partial<Record<keyof TransactionFigures, string>>;
+} satisfies Partial<Record<keyof TransactionStats, string>>;
 
 const gauges = {
   latchedKeys: 'Keys that requests of transactions work on or wait for.',
   waitingClients: 'Clients that wait for a lock to go.',
   longestLockWaitSeconds: 'For how long a lock that is still there has kept others waiting; the longest such time.',
   heldClaims: 'Claims by which transactions that have lost a run have keys to themselves.',
-} satisfies Record<Exclude<keyof TransactionFigures, keyof typeof counters | 'shortcutHits'>, string>;
+} satisfies Record<Exclude<keyof TransactionStats, keyof typeof counters | 'shortcutHits'>, string>;
 
-/** Adds the figures of a store's transactions to `registry`; they are read at each scrape. */
-export function registerTransactionMetrics(registry: Registry, transactions: Pick<TransactionStore, 'figures'>): void {
+/** Adds the stats of a store's transactions to `registry`; they are read at each scrape. */
+export function registerTransactionMetrics(registry: Registry, transactions: Pick<TransactionStore, 'stats'>): void {
   const metrics = new ScrapedMetrics(registry, 'flotilla_transactions_');
   for (const [field, help] of entriesOf(counters)) {
-    metrics.counter(`${snakeCase(field)}_total`, help, () => transactions.figures()[field] ?? 0);
+    metrics.counter(`${snakeCase(field)}_total`, help, () => transactions.stats()[field] ?? 0);
   }
-  const hits = () => Object.entries(transactions.figures().shortcutHits ?? {});
+  const hits = () => Object.entries(transactions.stats().shortcutHits ?? {});
   metrics.counter(
     'shortcut_hits_total',
     'Times that a leader took each of its shortcuts for reads, scans and watches.',
@@ -38,7 +38,7 @@ export function registerTransactionMetrics(registry: Registry, transactions: Pic
     ['shortcut'],
   );
   for (const [field, help] of entriesOf(gauges)) {
-    metrics.gauge(snakeCase(field), help, () => transactions.figures()[field] ?? 0);
+    metrics.gauge(snakeCase(field), help, () => transactions.stats()[field] ?? 0);
   }
 }
 

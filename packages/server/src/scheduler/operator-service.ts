@@ -87,21 +87,21 @@ function storeInfo(
   load: LoadSummary | undefined,
 ): flotillapb.StoreInfo {
   const info = { store, stats, liveness, silentMs: Math.round(silentMs ?? 0) };
-  const figures = view.stores.get(store.id);
-  if (figures === undefined) return flotillapb.StoreInfo.create(info);
+  const placement = view.stores.get(store.id);
+  if (placement === undefined) return flotillapb.StoreInfo.create(info);
   const { labels, ...attributes } = control.attributesOf(store.id);
   return flotillapb.StoreInfo.create({
     ...info,
     ...attributes,
     ...load,
-    regionCount: figures.regionCount,
-    leaderCount: figures.leaderCount,
-    regionBytes: Math.round(figures.regionSizeMiB * 2 ** 20),
-    leaderScore: expectedScore('leader', figures, view),
-    regionScore: expectedScore('region', figures, view),
+    regionCount: placement.regionCount,
+    leaderCount: placement.leaderCount,
+    regionBytes: Math.round(placement.regionSizeMiB * 2 ** 20),
+    leaderScore: expectedScore('leader', placement, view),
+    regionScore: expectedScore('region', placement, view),
     labels: Object.entries(labels).map(([key, value]) => ({ key, value })),
-    takesNoLeaders: barTo('takeLeader', figures, view)?.reason ?? '',
-    takesNoReplicas: barTo('takePeer', figures, view)?.reason ?? '',
+    takesNoLeaders: barTo('takeLeader', placement, view)?.reason ?? '',
+    takesNoReplicas: barTo('takePeer', placement, view)?.reason ?? '',
   });
 }
 

@@ -292,11 +292,11 @@ export class TestCluster implements AsyncDisposable {
   #tally(node: TestNode, store: RaftStore, transactions: TransactionStore): void {
     const hits = () => {
       const { soleReplicaReads = 0, valueCacheHits = 0 } = store.metrics();
-      const { absentRows: _alwaysZero, ...ofTransactions } = transactions.figures().shortcutHits ?? {};
+      const { absentRows: _alwaysZero, ...ofTransactions } = transactions.stats().shortcutHits ?? {};
       return { valueCache: valueCacheHits, soleReplicaReads, ...ofTransactions };
     };
     const upkeep = () => {
-      const { collectedKeys, convertedKeys = 0 } = transactions.figures();
+      const { collectedKeys, convertedKeys = 0 } = transactions.stats();
       return { splits: store.metrics().splits, 'collected keys': collectedKeys, 'converted keys': convertedKeys };
     };
     this.#tallied.set(node, [this.shortcuts.follow(hits), this.upkeep.follow(upkeep)]);

@@ -18,7 +18,7 @@ export interface LoadQuestion {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A store that is silent must not hold up the figures of the others. */
+/** A store that is silent must not hold up the stats of the others. */
 const storeTimeoutMs = 3_000;
 /** The names of indexes are read from the cluster, which may be the one that is in trouble. */
 const namingMs = 1_000;

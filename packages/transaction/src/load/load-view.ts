@@ -4,7 +4,7 @@
 export type LoadOrder = 'time' | 'calls' | 'bytes';
 
 /** The load of a collection or of a client. */
-export interface LoadFigures {
+export interface LoadStats {
   /** The calls that were served in the seconds of the view. */
   readonly calls: number;
   readonly readsPerSecond: number;
@@ -31,7 +31,7 @@ export interface SpaceView {
 }
 
 /** A client with its load. Its texts are free of control characters. */
-export interface ClientView extends LoadFigures {
+export interface ClientView extends LoadStats {
   readonly label: string;
   readonly name: string;
   readonly host: string;
@@ -83,8 +83,8 @@ export interface LoadView {
   /** The stores that have told their load. */
   readonly stores: number;
   readonly missingStores: readonly MissingStore[];
-  readonly total: LoadFigures;
-  readonly collections: readonly (SpaceView & LoadFigures)[];
+  readonly total: LoadStats;
+  readonly collections: readonly (SpaceView & LoadStats)[];
   readonly clients: readonly ClientView[];
   readonly keys: readonly KeyView[];
   readonly slowCalls: readonly SlowCallView[];

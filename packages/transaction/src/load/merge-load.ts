@@ -3,7 +3,7 @@ import type { flotillapb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { boundedClient, type ClientInfo, clientText } from '@flotilla/runtime';
 import { type IndexNames, textOfKey, viewOfSpace } from './load-labels.ts';
-import type { KeyView, LoadFigures, LoadOrder, LoadView, SlowCallView } from './load-view.ts';
+import type { KeyView, LoadOrder, LoadStats, LoadView, SlowCallView } from './load-view.ts';
 
 /** The answer of one store. */
 export interface StoreLoad {
@@ -40,13 +40,13 @@ export function mergeLoad(
     }
   }
   return {
-    total: total.figures(total.timeMs),
-    collections: sorted(spaces, order).map(([space, figures]) => ({ ...space, ...figures })),
-    clients: sorted(clients, order).map(([{ client, uses }, figures]) => ({
+    total: total.stats(total.timeMs),
+    collections: sorted(spaces, order).map(([space, stats]) => ({ ...space, ...stats })),
+    clients: sorted(clients, order).map(([{ client, uses }, stats]) => ({
       label: client === undefined ? '(others)' : clientText(client),
       ...(client ?? { name: '', host: '', pid: 0, user: '' }),
-      ...figures,
-      mostlyIn: mainLabels(uses, figures.calls),
+      ...stats,
+      mostlyIn: mainLabels(uses, stats.calls),
     })),
     keys: keysOf(stores, labelOf),
     slowCalls: slowCallsOf(stores, labelOf),
@@ -78,7 +78,7 @@ class Sum<Subject> {
     return { time: this.timeMs, calls: reads + writes + refused, bytes: bytesIn + bytesOut }[order];
   }
 
-  figures(allTimeMs: number): LoadFigures {
+  stats(allTimeMs: number): LoadStats {
     const { bytesIn, bytesOut, reads, refused, writes } = this.#rates;
     return {
       calls: this.#calls,
@@ -99,11 +99,11 @@ function sumOf<Subject>(sums: Map<string, Sum<Subject>>, id: string, subject: Su
   return sum;
 }
 
-function sorted<Subject>(sums: Map<string, Sum<Subject>>, order: LoadOrder): [Subject, LoadFigures][] {
+function sorted<Subject>(sums: Map<string, Sum<Subject>>, order: LoadOrder): [Subject, LoadStats][] {
   const all = [...sums.values()];
   const allTimeMs = all.reduce((sum, { timeMs }) => sum + timeMs, 0);
   all.sort((a, b) => b.weightBy(order) - a.weightBy(order) || b.weightBy('calls') - a.weightBy('calls'));
-  return all.map((sum) => [sum.subject, sum.figures(allTimeMs)]);
+  return all.map((sum) => [sum.subject, sum.stats(allTimeMs)]);
 }
 
 /** Up to three spaces that each have a tenth of a client's calls. */

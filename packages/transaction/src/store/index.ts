@@ -10,8 +10,8 @@ export type {
   RegionOutcome,
   RegionStorage,
   RegionView,
-  TransactionFigures,
   TransactionLimits,
+  TransactionStats,
   VerifiedResolution,
   WriteOutcome,
 } from '@flotilla/mvcc';

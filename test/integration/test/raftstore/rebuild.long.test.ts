@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 
 const rangeOf = (key: string) => rangeOfKey(dataKey('default', Buffer.from(key)));
 const integrityOf = (node: TestNode) => (node.kvEngine as MemoryEngine).integrity;
-const figuresOf = (node: TestNode) => node.store!.metrics();
+const statsOf = (node: TestNode) => node.store!.metrics();
 
 /** Gives a key a wrong value behind the store's back, and lets the engine know. */
 async function damage(node: TestNode, key: string): Promise<void> {
@@ -21,11 +21,11 @@ async function startWithKeys(count: number, seed = 1): Promise<TestCluster> {
 }
 
 async function expectRebuilt(cluster: TestCluster, node: TestNode): Promise<void> {
-  await cluster.until('the replica is whole', () => figuresOf(node).damagedReplicas === 0);
+  await cluster.until('the replica is whole', () => statsOf(node).damagedReplicas === 0);
   await cluster.put('after', 'A');
   await cluster.until('the replica follows again', () => cluster.valueOn(node, 'after') === 'A');
   expect(['a', 'b', 'c'].map((key) => cluster.valueOn(node, key))).toEqual(['A', 'B', 'C']);
-  expect(figuresOf(node)).toMatchObject({ damagedRanges: 0, snapshotsApplying: 0, snapshotsDamaged: 0 });
+  expect(statsOf(node)).toMatchObject({ damagedRanges: 0, snapshotsApplying: 0, snapshotsDamaged: 0 });
 }
 
 describe('a damaged replica', () => {
@@ -34,10 +34,10 @@ describe('a damaged replica', () => {
     const leader = await cluster.awaitLeader();
     const { peers } = cluster.region;
     await cluster.run(damage(leader, 'b'));
-    expect(figuresOf(leader)).toMatchObject({ damagedRanges: 1, damagedReplicas: 1 });
+    expect(statsOf(leader)).toMatchObject({ damagedRanges: 1, damagedReplicas: 1 });
     expect(await cluster.get('b')).toBe('B');
     await expectRebuilt(cluster, leader);
-    expect(figuresOf(leader).replicasRebuilt).toBe(1);
+    expect(statsOf(leader).replicasRebuilt).toBe(1);
     expect(cluster.region.peers).toEqual(peers);
     await cluster.close();
   });
@@ -52,7 +52,7 @@ describe('a damaged replica', () => {
     });
     await cluster.sleep(50);
     await cluster.run(damage(follower, 'b'));
-    await cluster.until('it is rebuilt', () => figuresOf(follower).replicasRebuilt === 1, 5_000);
+    await cluster.until('it is rebuilt', () => statsOf(follower).replicasRebuilt === 1, 5_000);
     writes.cancel();
     await expectRebuilt(cluster, follower);
     await cluster.close();
@@ -79,11 +79,11 @@ describe('a damaged replica', () => {
       const follower = cluster.nodes.find((node) => node !== leader)!;
       await cluster.run(damage(follower, 'b'));
       const hasStruck = cluster.strikeAt(follower, effects, 0, () => cluster.crash(follower));
-      await cluster.until('it crashes or heals', () => hasStruck() || figuresOf(follower).damagedReplicas === 0);
+      await cluster.until('it crashes or heals', () => hasStruck() || statsOf(follower).damagedReplicas === 0);
       if (!hasStruck()) cluster.crash(follower);
       await cluster.restart(follower);
-      await cluster.until('the key is back', () => figuresOf(follower).damagedRanges === 0);
-      await cluster.until('the data are in place', () => figuresOf(follower).snapshotsApplying === 0);
+      await cluster.until('the key is back', () => statsOf(follower).damagedRanges === 0);
+      await cluster.until('the data are in place', () => statsOf(follower).snapshotsApplying === 0);
       expect(['a', 'b', 'c'].map((key) => cluster.valueOn(follower, key))).toEqual(['A', 'B', 'C']);
       await cluster.close();
     }
@@ -95,7 +95,7 @@ describe('a damaged replica', () => {
     integrityOf(leader).findFileDamage([rangeOf('b')], 'a test');
     await cluster.awaitLeader(leader);
     await cluster.sleep(5_000);
-    expect(figuresOf(leader)).toMatchObject({ damagedReplicas: 1, replicasRebuilt: 0 });
+    expect(statsOf(leader)).toMatchObject({ damagedReplicas: 1, replicasRebuilt: 0 });
     expect(leader.logger.messages('warn').join()).not.toContain('rebuilt');
     await cluster.stop(leader);
     await cluster.restart(leader);
@@ -137,7 +137,7 @@ it('a snapshot is not sent when its source turns out damaged after it was read',
   cluster.orders.addPeer(cluster.region.id, target).catch(() => {});
   await cluster.sleep(10_000);
   expect(verified).toHaveBeenCalledOnce();
-  expect(figuresOf(source).snapshotBytesSent).toBe(0);
+  expect(statsOf(source).snapshotBytesSent).toBe(0);
   await cluster.close();
 });
 
@@ -147,7 +147,7 @@ it('a store does not open when its own records are damaged, and forgets the dama
   await integrityOf(node).condemn([rangeOfKey(Buffer.from('e'))], 'a test');
   await cluster.stop(node);
   await cluster.restart(node);
-  expect(figuresOf(node).damagedRanges).toBe(0);
+  expect(statsOf(node).damagedRanges).toBe(0);
   await integrityOf(node).condemn([{ start: Uint8Array.of(1, 9), end: ownRecordsRange.end }], 'a test');
   await cluster.stop(node);
   await expect(cluster.restart(node)).rejects.toThrow("the affected keys are the store's own records");

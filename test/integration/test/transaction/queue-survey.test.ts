@@ -13,7 +13,7 @@ test('a record of counts that holds no number is an error of its own queue, and 
   ]);
 });
 
-test('queues that are read by pages have the figures that each tells by itself', async () => {
+test('queues that are read by pages have the stats that each tells by itself', async () => {
   await using cluster = await TestCluster.start(1);
   const client = cluster.createTransactionClient('client');
   const random = cluster.clock.random.fork('queues');

@@ -111,8 +111,8 @@ export const hostileMutants: readonly Mutant[] = [
   },
   {
     id: 'forged-count-reported',
-    description: "text in a queue's record of counts reaches the figures that a node gives its metrics",
+    description: "text in a queue's record of counts reaches the stats that a node gives its metrics",
     profile,
-    edits: [{ module: 'queue/queue-survey', find: '!Number.isFinite(figure)', replace: 'false' }],
+    edits: [{ module: 'queue/queue-survey', find: '!Number.isFinite(stat)', replace: 'false' }],
   },
 ];

@@ -14,7 +14,7 @@ export function admissionRulesOf(least: number | undefined): AdmissionRules | un
 export function busyWorkQueuesOf(cluster: TestCluster, regions: readonly { readonly id: number }[]): string[] {
   return cluster.nodes.flatMap(({ store, storeId }) =>
     Object.entries((store && admissionControllerOf(store))?.workQueues ?? {}).flatMap(([name, workQueue]) => {
-      const { waiting, waitingBytes, working } = workQueue.figures();
+      const { waiting, waitingBytes, working } = workQueue.stats();
       const counts = Object.entries({ working, waiting, waitingBytes }).filter(([, count]) => count !== 0);
       return [
         ...counts.map(([what, count]) => `has ${what} = ${count}`),
@@ -29,7 +29,7 @@ export function admissionCountsOf(cluster: TestCluster): { waited: number; refus
   const counts = { waited: 0, refused: 0, dropped: 0 };
   for (const { store } of cluster.nodes) {
     for (const { refused, waited } of Object.values(
-      (store && admissionControllerOf(store))?.figures().workQueues ?? {},
+      (store && admissionControllerOf(store))?.stats().workQueues ?? {},
     )) {
       counts.waited += waited;
       counts.refused += refused.backlog + refused.deadline + refused.memory;

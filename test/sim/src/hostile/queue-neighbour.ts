@@ -52,9 +52,9 @@ export class QueueNeighbour {
       await clock.timers.sleep(200);
     }
     await this.#worker.close();
-    for (const { name: surveyed, ...figures } of await surveyQueues(this.#client, { timeoutMs: 5_000 })) {
-      const isSound = 'error' in figures ? surveyed !== name : Object.values(figures).every(Number.isFinite);
-      if (!isSound) throw new ViolationError(`queues: the survey of ${surveyed} gives ${JSON.stringify(figures)}`);
+    for (const { name: surveyed, ...stats } of await surveyQueues(this.#client, { timeoutMs: 5_000 })) {
+      const isSound = 'error' in stats ? surveyed !== name : Object.values(stats).every(Number.isFinite);
+      if (!isSound) throw new ViolationError(`queues: the survey of ${surveyed} gives ${JSON.stringify(stats)}`);
     }
     await this.#client.close();
   }

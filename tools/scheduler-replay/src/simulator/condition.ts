@@ -12,7 +12,7 @@ export interface Judgement {
 type Figure = 'leaders' | 'peers' | 'leadersOfHot' | 'peersOfHot' | 'shareOfPeers';
 const figures: readonly Figure[] = ['leaders', 'peers', 'leadersOfHot', 'peersOfHot', 'shareOfPeers'];
 
-const clusterFigures: Record<NonNullable<Condition['figure']>, (cluster: SimulatedCluster) => number> = {
+const clusterStats: Record<NonNullable<Condition['figure']>, (cluster: SimulatedCluster) => number> = {
   busiestStore(cluster) {
     const cores = cluster.inService().map(({ id }) => cluster.load?.cores.get(id) ?? 0);
     return (Math.max(...cores) * cores.length) / cores.reduce((sum, each) => sum + each, Number.MIN_VALUE);
@@ -27,7 +27,7 @@ export function judge(condition: Condition, cluster: SimulatedCluster, hot: Read
   const { fromTick = 0, untilTick = Number.POSITIVE_INFINITY } = condition;
   if (cluster.tick < fromTick || cluster.tick > untilTick) return { holds: false, found: `tick ${cluster.tick}` };
   if (condition.figure !== undefined) {
-    const found = clusterFigures[condition.figure](cluster);
+    const found = clusterStats[condition.figure](cluster);
     return { holds: isWithin([found], condition), found };
   }
   const regions = [...cluster.regions.values()];

@@ -1,7 +1,7 @@
 import { firstKeyError, type KeyErrorFields, kvrpcpb } from '@flotilla/protocol';
 
 /** Counts of a store's transactions since it was opened. */
-export interface TransactionFigures {
+export interface TransactionStats {
   /** Prewrites that locked or committed what they were sent for. */
   readonly prewrites: number;
   /** Transactions that a single request committed. */
@@ -88,12 +88,12 @@ export function createShortcutHits() {
 /** How often a store has taken each shortcut. */
 export type ShortcutHits = ReturnType<typeof createShortcutHits>;
 
-/** The shortcuts that are missing from figures which a program of release 0.4 supplies. */
+/** The shortcuts that are missing from stats which a program of release 0.4 supplies. */
 type LaterShortcut =
   'absentRows' | 'clearedPages' | 'confirmedSnapshots' | 'followedRows' | 'leaderRows' | 'listedGarbage' | 'unreadRows';
 
 type Counter = Exclude<
-  keyof TransactionFigures,
+  keyof TransactionStats,
   'latchedKeys' | 'waitingClients' | 'longestLockWaitSeconds' | 'heldClaims' | 'shortcutHits'
 >;
 

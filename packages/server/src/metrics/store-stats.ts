@@ -24,18 +24,18 @@ type GaugeField =
   | 'hibernatingPeers';
 /** Fields that are reported separately, by region or by worker. */
 type ToldElsewhere = 'peers' | 'leaders' | 'regionTasksPending';
-/** A new field of the store's figures has to be described here. */
+/** A new field of the store's stats has to be described here. */
 type CounterField = Exclude<NumberField, GaugeField | ToldElsewhere>;
 
-/** A figure of a store: its field, its name in Prometheus and in `flotilla status --json`, and what it means. */
-export interface StoreFigure<Field> {
+/** A stat of a store: its field, its name in Prometheus and in `flotilla status --json`, and what it means. */
+export interface StoreStat<Field> {
   readonly field: Field;
   readonly name: string;
   readonly help: string;
 }
 
 /** The store's counters, which only grow. */
-export const storeCounters: readonly StoreFigure<CounterField>[] = figures<CounterField>({
+export const storeCounters: readonly StoreStat<CounterField>[] = stats<CounterField>({
   proposals: 'Commands that were proposed.',
   refusedProposals: 'Commands that were refused before they reached the log.',
   reads: 'Read commands.',
@@ -79,7 +79,7 @@ export const storeCounters: readonly StoreFigure<CounterField>[] = figures<Count
 });
 
 /** The store's gauges, which go up and down. */
-export const storeGauges: readonly StoreFigure<GaugeField>[] = figures<GaugeField>({
+export const storeGauges: readonly StoreStat<GaugeField>[] = stats<GaugeField>({
   raftMailboxLength: 'Messages that wait for the raft worker.',
   storeMailboxLength: 'Messages that wait for the store worker.',
   applyMailboxLength: 'Messages that wait for the apply worker.',
@@ -104,7 +104,7 @@ export const storeGauges: readonly StoreFigure<GaugeField>[] = figures<GaugeFiel
 });
 
 /** The stages that commands go through, and what they are made of. */
-export const storeLatencies: readonly StoreFigure<FieldOf<LatencySummary>>[] = figures<FieldOf<LatencySummary>>({
+export const storeLatencies: readonly StoreStat<FieldOf<LatencySummary>>[] = stats<FieldOf<LatencySummary>>({
   propose: "From a command's arrival at the store to its being taken from the mailbox.",
   append: 'From an append to the beginning of the write that holds it.',
   logWrite: 'Synced writes of the raft database.',
@@ -115,7 +115,7 @@ export const storeLatencies: readonly StoreFigure<FieldOf<LatencySummary>>[] = f
   readLatency: "From a read's arrival at its peer to its answer.",
 });
 
-function figures<Field extends string>(helps: Readonly<Record<Field, string>>): readonly StoreFigure<Field>[] {
+function stats<Field extends string>(helps: Readonly<Record<Field, string>>): readonly StoreStat<Field>[] {
   return (Object.entries(helps) as [Field, string][]).map(([field, help]) => {
     // A latency is told in seconds by its unit, not by its name.
     return { field, name: snakeCase(field.replace(/Latency$/, '')), help };
