@@ -4,9 +4,9 @@ import type { BackupSource, RegionHashReport, StoreReport } from '@flotilla/clie
 import type { flotillapb } from '@flotilla/protocol';
 import type { OperatorClient, RegionWithLeader } from '@flotilla/scheduler-client';
 import type {
-  HolderClient,
   LoadQuestion,
   LoadView,
+  LockDiagnostics,
   PurgeOptions,
   PurgeResult,
   QueueCalls,
@@ -102,7 +102,7 @@ export interface ClusterConnection extends DataAccess {
   /** The calls that start and stop an archive. The caller disposes of them. */
   archiveCalls(): Promise<ArchiveCalls>;
   /** Lists and ends the transactions that hold locks or claims. */
-  holders(): Promise<Pick<HolderClient, 'abort' | 'list'>>;
+  lockDiagnostics(): Promise<Pick<LockDiagnostics, 'abort' | 'list'>>;
   /** Removes what is past its lifetime from the files of all stores. */
   purge(options: PurgeOptions): Promise<PurgeResult>;
   close(): Promise<void>;

@@ -2,7 +2,7 @@ import type { ClusterRecords } from '@flotilla/archive';
 import { createRawClient, type RawClient } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { OperatorClient, RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
-import type { HolderClient, LoadReader, QueueCalls, TransactionClient } from '@flotilla/transaction';
+import type { LoadReader, LockDiagnostics, QueueCalls, TransactionClient } from '@flotilla/transaction';
 import type { ClusterConnection } from './cluster-connection.ts';
 import { CommandError } from './command-context.ts';
 import { exitCode } from './exit-code.ts';
@@ -45,7 +45,7 @@ export function connectionOver(
   };
   let transactions: (TransactionClient<Uint8Array> & QueueCalls) | undefined;
   let records: ClusterRecords | undefined;
-  let holders: HolderClient | undefined;
+  let lockDiagnostics: LockDiagnostics | undefined;
   let loads: LoadReader | undefined;
   const connection: ClusterConnection = {
     ...rawAccess(schedulerClient.clusterId, client, bulkClient),
@@ -76,16 +76,16 @@ export function connectionOver(
       return records;
     },
     archiveCalls: async () => new (await import('@flotilla/archive/calls')).ArchiveCalls(reach),
-    holders: async () => {
-      const { HolderClient } = await import('@flotilla/transaction');
-      holders ??= new HolderClient(reach);
-      return holders;
+    lockDiagnostics: async () => {
+      const { LockDiagnostics } = await import('@flotilla/transaction');
+      lockDiagnostics ??= new LockDiagnostics(reach);
+      return lockDiagnostics;
     },
     purge: async (options) =>
       (await import('@flotilla/transaction')).purge({ ...reach, config: { timeoutMs } }, options),
     close: async () => {
       await (await administration?.catch(() => undefined))?.close();
-      holders?.close();
+      lockDiagnostics?.close();
       loads?.close();
       await records?.close();
       await transactions?.close();

@@ -114,7 +114,7 @@ export class MemoryCluster implements ClusterConnection {
     throw new Error('a cluster in memory has no files');
   }
 
-  async holders(): Promise<never> {
+  async lockDiagnostics(): Promise<never> {
     throw new Error('a cluster in memory has no stores');
   }
 

@@ -2,7 +2,7 @@ import type { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { clientOf, type Runtime } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/txn-format';
-import { WaitingClients } from './holders/waiting-clients.ts';
+import { WaitingClients } from './lock-diagnostics/waiting-clients.ts';
 
 /** A lock, as far as a wait has to name it. */
 type AwaitedLock = Pick<kvrpcpb.LockInfo, 'key' | 'lockVersion' | 'primaryLock'>;

@@ -35,8 +35,8 @@ import { lockToAwait, type PrewriteFacts, prewrite } from './steps/prewrite.ts';
 import { batchRollback } from './steps/rollback.ts';
 import { findChange, findChangedKey } from './steps/scan.ts';
 import { checkTxnStatus } from './steps/status.ts';
-import { StoreHolders } from './store-holders.ts';
 import type { StoreHooks } from './store-hooks.ts';
+import { StoreLockDiagnostics } from './store-lock-diagnostics.ts';
 import { StoredSizes } from './stored-sizes.ts';
 import { TransactionCounts, type TransactionStats } from './transaction-stats.ts';
 import { type Arbiter, VerifiedResolution } from './verified-resolution.ts';
@@ -93,7 +93,7 @@ export class TransactionStore {
   /** The sizes of collections and indexes. */
   readonly sizes: StoredSizes;
   /** The calls of operators about locks and claims. */
-  readonly holders: StoreHolders;
+  readonly lockDiagnostics: StoreLockDiagnostics;
   /** See the option of that name. */
   readonly defaultLifetimeMs: number;
   readonly #arbiter: TransactionStoreOptions['arbiter'];
@@ -161,7 +161,7 @@ export class TransactionStore {
     this.#garbageCollector = new GarbageCollector(this.#steps, this.#counts);
     this.nearby = new NearbyReads(this.#steps, this.#counts, watermarks);
     this.sizes = new StoredSizes(kvEngine, storage, runtime.clock);
-    this.holders = new StoreHolders(this.#steps);
+    this.lockDiagnostics = new StoreLockDiagnostics(this.#steps);
     this.#waits = new WaitTable(runtime.clock);
   }
 
@@ -209,7 +209,7 @@ export class TransactionStore {
       ...this.#counts.all,
       latchedKeys: latches.size,
       waitingClients: waiters.size,
-      longestLockWaitSeconds: (this.holders.longestWait()?.forMs ?? 0) / 1_000,
+      longestLockWaitSeconds: (this.lockDiagnostics.longestWait()?.forMs ?? 0) / 1_000,
       heldClaims: this.#claims.heldCount,
       shortcutHits: { ...hits },
     };

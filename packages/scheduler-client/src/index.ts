@@ -155,5 +155,5 @@ export {
 export { ClusterVersionTracker, UnsupportedFeatureError } from './version/cluster-version-tracker.ts';
 export { featureRefusal, type LaggingStores, laggingStores } from './version/lagging-stores.ts';
 export { withConfirmedVersion, withLaterVersions } from './version/recorded-version.ts';
-export { type VersionStatus, versionHoldersText, versionStatusOf } from './version/version-status.ts';
+export { type VersionStatus, versionBlockersText, versionStatusOf } from './version/version-status.ts';
 export { defaultGrownRegionBytes, type WantedSize, wantedSizeOf } from './wanted-size.ts';

@@ -206,13 +206,13 @@ export {
   versionOf,
   withShownKeys,
 } from '@flotilla/txn-format';
-export { type AbortResult, HolderClient } from './holders/holder-client.ts';
-export type { HolderList, HoldingTransaction } from './holders/holder-list.ts';
 export { type KeyPlaces, type KeySearchOptions, searchKey } from './key-search.ts';
 export { mostLoadSeconds, slowCallMs, usualLoadSeconds } from './load/load-limits.ts';
 export { type LoadQuestion, LoadReader } from './load/load-reader.ts';
 export type { LoadOrder, LoadStats, LoadView } from './load/load-view.ts';
 export { readableLoad } from './load/readable-load.ts';
+export { type AbortResult, LockDiagnostics } from './lock-diagnostics/lock-diagnostics.ts';
+export type { HoldingTransaction, LockReport } from './lock-diagnostics/lock-report.ts';
 export { unknownTimeText } from './past-snapshot.ts';
 export { type PurgeOptions, type PurgeResult, purge } from './purge.ts';
 export type { IndexingClient, WholeCollectionCalls, WholeTransactionClient } from './released.ts';

@@ -12,8 +12,8 @@ const maxKeyLength = 120;
 export const transactionList: Command<unknown> = async (context) => {
   const { interrupt: signal, options, terminal } = context;
   const list = await withConnection(context, async (connection) => {
-    const holders = await connection.holders();
-    const read = () => holders.list({ signal, timeoutMs: options.timeoutMs });
+    const lockDiagnostics = await connection.lockDiagnostics();
+    const read = () => lockDiagnostics.list({ signal, timeoutMs: options.timeoutMs });
     const first = await read();
     // The regions of a directory that this command has just opened have no leaders yet. The first list has waited for them.
     return options.dataDir?.length && first.isComplete && first.notes.length > 0 ? read() : first;
@@ -36,7 +36,7 @@ export const transactionList: Command<unknown> = async (context) => {
 export const transactionAbort: Command<{ readonly id: string }> = async (context, { id }) => {
   const { interrupt: signal, options } = context;
   const { outcome, removedLocks } = await withConnection(context, async (connection) =>
-    (await connection.holders()).abort(id, { signal, timeoutMs: options.timeoutMs }),
+    (await connection.lockDiagnostics()).abort(id, { signal, timeoutMs: options.timeoutMs }),
   );
   if (outcome === 'notFound')
     throw new CommandError(`no transaction ${id} holds a lock or a claim`, exitCode.notFound, {

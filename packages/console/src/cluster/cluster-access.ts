@@ -18,8 +18,8 @@ import type {
 } from '@flotilla/scheduler-client';
 import {
   createTransactionClient,
-  HolderClient,
   LoadReader,
+  LockDiagnostics,
   type QueryableCollection,
   type Queue,
   type QueueCalls,
@@ -66,7 +66,7 @@ export class ClusterAccess {
   #channels: StoreChannels | undefined;
   #client: RawClient | undefined;
   #transactions: (TransactionClient<Uint8Array> & QueueCalls) | undefined;
-  #holders: HolderClient | undefined;
+  #lockDiagnostics: LockDiagnostics | undefined;
   #coordinator: Coordinator | undefined;
   #loads: LoadReader | undefined;
 
@@ -143,10 +143,10 @@ export class ClusterAccess {
   }
 
   /** The client that lists and ends transactions. */
-  get holders(): HolderClient {
+  get lockDiagnostics(): LockDiagnostics {
     const { schedulerClient, localStore } = this.cluster;
-    this.#holders ??= new HolderClient({ schedulerClient, localStore, runtime: this.#runtime });
-    return this.#holders;
+    this.#lockDiagnostics ??= new LockDiagnostics({ schedulerClient, localStore, runtime: this.#runtime });
+    return this.#lockDiagnostics;
   }
 
   /** The client for locks, services and configuration. */
@@ -168,7 +168,7 @@ export class ClusterAccess {
   async close(): Promise<void> {
     this.#closing.abort(new Error('the console is closing'));
     this.#channels?.close();
-    this.#holders?.close();
+    this.#lockDiagnostics?.close();
     this.#loads?.close();
     await this.#coordinator?.close();
     await this.#client?.close();

@@ -7,7 +7,7 @@ import {
   releaseOf,
   type StoreCondition,
   type Tolerance,
-  versionHoldersText,
+  versionBlockersText,
   versionStatusOf,
 } from '@flotilla/scheduler-client';
 import type { ArchiveGlance, Glance, StoreGlance, ToleranceGlance, Traffic, VersionGlance } from '../api/glance.ts';
@@ -222,7 +222,7 @@ function releaseOfStore(
 
 function versionGlance(asked: readonly AskedStore[]): VersionGlance {
   const status = versionStatusOf(asked);
-  return { version: status.version, release: status.release, heldBackBy: versionHoldersText(status) };
+  return { version: status.version, release: status.release, heldBackBy: versionBlockersText(status) };
 }
 
 function archiveGlance(status: flotillapb.ArchiveStatus): ArchiveGlance {

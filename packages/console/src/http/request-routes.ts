@@ -50,7 +50,7 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
   api.get('/api/queues/schedules', ({ query }) => readSchedules(access().queue(ofQueue.parse(query).queue)));
   api.get('/api/transactions', async (request): Promise<Transactions> => {
     const allows = allowsOf(request);
-    const list = await access().holders.list({ timeoutMs: searchMs }, readableKeysOf(allows));
+    const list = await access().lockDiagnostics.list({ timeoutMs: searchMs }, readableKeysOf(allows));
     return { ...list, isEditable: isEditable && allows({ type: 'admin' }) };
   });
   api.register(async (changes) => {
@@ -69,7 +69,7 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
       if (await access().queue(queue).retry(id)) return {};
       return reply.code(409).send({ error: 'the queue has no failed job with this id' });
     });
-    changes.post('/api/transactions/abort', ({ body }) => access().holders.abort(ofTransaction.parse(body).id));
+    changes.post('/api/transactions/abort', ({ body }) => access().lockDiagnostics.abort(ofTransaction.parse(body).id));
     addDataChanges(changes, access);
   });
 }

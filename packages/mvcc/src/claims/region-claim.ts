@@ -1,7 +1,7 @@
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
 import { clientOf, clientText, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { ClaimedKeys, ClaimPlace } from '@flotilla/txn-format';
-import { WaitingClients } from '../holders/waiting-clients.ts';
+import { WaitingClients } from '../lock-diagnostics/waiting-clients.ts';
 
 /** One part of a claim, as one request has brought it. */
 export interface ClaimPart {

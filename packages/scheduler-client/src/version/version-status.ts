@@ -4,7 +4,7 @@ import { binaryVersionOf, clusterVersionOf, releaseOf } from './cluster-version.
 import { laggingStores } from './lagging-stores.ts';
 
 /** A store that keeps the cluster version below that of the newest node. */
-export interface VersionHolder {
+export interface VersionBlocker {
   readonly storeId: number;
   readonly address: string;
   /** `null` for a store that does not answer, and whose release the scheduler does not know. */
@@ -16,7 +16,7 @@ export interface VersionHolder {
 export interface VersionStatus {
   readonly version: number;
   readonly release: string;
-  readonly heldBackBy: readonly VersionHolder[];
+  readonly heldBackBy: readonly VersionBlocker[];
   /** Whether a node tells its version and the scheduler's record lacks it, as under a leader of a release before 0.5. */
   readonly isHeldBackByScheduler: boolean;
 }
@@ -29,21 +29,21 @@ export function versionStatusOf(reports: readonly AskedStore[]): VersionStatus {
   const isHeldBackByScheduler = reports.some(
     (report) => report.status?.store?.binaryVersion !== undefined && report.store.binaryVersion === undefined,
   );
-  const heldBackBy = [...holdersOf(older, 'older'), ...holdersOf(unknown, 'unknown')];
+  const heldBackBy = [...blockersOf(older, 'older'), ...blockersOf(unknown, 'unknown')];
   // As long as anything else is in the way, upgraded stores are right to wait.
-  if (heldBackBy.length === 0 && !isHeldBackByScheduler) heldBackBy.push(...holdersOf(unmarked, 'unmarked'));
+  if (heldBackBy.length === 0 && !isHeldBackByScheduler) heldBackBy.push(...blockersOf(unmarked, 'unmarked'));
   return { version, release: releaseOf(version), heldBackBy, isHeldBackByScheduler };
 }
 
 /** Each cause that holds the cluster version back, as words that follow "held back by". */
-export function versionHoldersText({ heldBackBy, isHeldBackByScheduler }: VersionStatus): string[] {
-  const causes = heldBackBy.map((holder) => `store ${holder.storeId} at ${holder.address}, ${reasonOf(holder)}`);
+export function versionBlockersText({ heldBackBy, isHeldBackByScheduler }: VersionStatus): string[] {
+  const causes = heldBackBy.map((blocker) => `store ${blocker.storeId} at ${blocker.address}, ${reasonOf(blocker)}`);
   if (isHeldBackByScheduler)
     causes.push("the scheduler's leader, which runs an earlier release or has only just begun");
   return causes;
 }
 
-function reasonOf({ reason, release }: VersionHolder): string {
+function reasonOf({ reason, release }: VersionBlocker): string {
   if (reason === 'older') return `which runs release ${release}`;
   if (reason === 'unknown') return 'which does not answer, and whose release is unknown';
   return 'which is upgraded, and has yet to mark its directory with the new format';
@@ -54,7 +54,7 @@ function withOwnRelease(report: AskedStore): metapb.Store {
   return own === undefined ? report.store : { ...report.store, binaryVersion: binaryVersionOf(own) };
 }
 
-function holdersOf(stores: readonly metapb.Store[], reason: VersionHolder['reason']): VersionHolder[] {
+function blockersOf(stores: readonly metapb.Store[], reason: VersionBlocker['reason']): VersionBlocker[] {
   return stores.map(({ address, binaryVersion, id }) => ({
     storeId: id,
     address,

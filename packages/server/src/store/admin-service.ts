@@ -60,7 +60,7 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
       storeStatus: serveUnary(status, context, async () => ({
         ...storeStatus(options),
         links: linksOf(runtime),
-        lockWait: options.transactions?.holders.longestWait(),
+        lockWait: options.transactions?.lockDiagnostics.longestWait(),
         archive: options.archive?.(),
         ...options.backups?.(),
         isStopping: options.isStopping?.() ?? false,
@@ -85,7 +85,7 @@ export function troublesOf(
     diskTrouble: store.diskTrouble?.(),
     overload: admissionControllerOf(store)?.spell.report,
     links: linksOf(runtime),
-    lockWait: transactions?.holders.longestWait(),
+    lockWait: transactions?.lockDiagnostics.longestWait(),
   };
 }
 

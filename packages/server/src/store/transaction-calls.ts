@@ -91,9 +91,9 @@ export function transactionHandlers(
   serve(Commits.readRawChanges, (request) => readRawChanges(replicas, request));
   serve(Commits.surveyCommits, async (request) => surveyCommits(replicas, store, request));
   serve(Holders.listHolders, (request, sender) =>
-    store.holders.list(request, replicas.status(), sender && ((key) => sender.mayRead(key))),
+    store.lockDiagnostics.list(request, replicas.status(), sender && ((key) => sender.mayRead(key))),
   );
-  serve(Holders.announceAbort, async (request) => store.holders.announceAbort(request));
+  serve(Holders.announceAbort, async (request) => store.lockDiagnostics.announceAbort(request));
   handlers.set(Transactions.kvSteerFeed.path, (request) => steerFeed(store, config, request));
   return handlers;
 }

@@ -13,8 +13,8 @@ import {
   TransactionError,
 } from '@flotilla/txn-client';
 import { maxTimestamp } from '@flotilla/txn-format';
-import { type HolderList, listOf, type MayRead } from './holder-list.ts';
-import { askEachStore, type HolderSurvey, type SurveyParts, surveyHolders } from './holder-survey.ts';
+import { type LockReport, listOf, type MayRead } from './lock-report.ts';
+import { askEachStore, type LockSurvey, type SurveyParts, surveyLocks } from './lock-survey.ts';
 
 /**
  * What an abort has done.
@@ -30,7 +30,7 @@ export interface AbortResult {
 }
 
 /** Lists the transactions that hold locks or claims, and ends them, for operators. Every call rejects with a `TransactionError`. */
-export class HolderClient {
+export class LockDiagnostics {
   readonly #runtime: Runtime;
   readonly #routing: ReturnType<typeof createRouting>;
   readonly #timestamps: TimestampSource;
@@ -47,11 +47,11 @@ export class HolderClient {
   }
 
   /** The stores leave out what this client's user may not read, and `mayRead` narrows that for another viewer. */
-  list(limits: CallOptions = {}, mayRead?: MayRead): Promise<HolderList> {
+  list(limits: CallOptions = {}, mayRead?: MayRead): Promise<LockReport> {
     return this.#run(limits, async (time) => {
       // Taken first, since a silent region uses up the time, and so that a lock which is renewed meanwhile does not look abandoned.
       const now = await time.timestamp(this.#timestamps);
-      return listOf(await surveyHolders(this.#parts, time), now, mayRead);
+      return listOf(await surveyLocks(this.#parts, time), now, mayRead);
     });
   }
 
@@ -61,7 +61,7 @@ export class HolderClient {
    */
   async abort(id: string, limits: CallOptions = {}): Promise<AbortResult> {
     const start = startOf(id);
-    const survey = (): Promise<HolderSurvey> => this.#run(limits, (time) => surveyHolders(this.#parts, time, start));
+    const survey = (): Promise<LockSurvey> => this.#run(limits, (time) => surveyLocks(this.#parts, time, start));
     let found = await survey();
     if (found.holders.length + found.bareLocks.length === 0) {
       if (found.failures.length === 0) return { outcome: 'notFound', removedLocks: 0 };
@@ -86,7 +86,7 @@ export class HolderClient {
   }
 
   /** All stores hear of the order before it is carried out, so that the transaction's client learns the reason from any later leader. */
-  async #announce(startVersion: bigint, { holders }: HolderSurvey, time: CallTime): Promise<void> {
+  async #announce(startVersion: bigint, { holders }: LockSurvey, time: CallTime): Promise<void> {
     const answers = await askEachStore(this.#parts, flotillapb.Holders.announceAbort, { startVersion }, time);
     // This call is the one that checks the right to abort. Bare locks have taken the same right to read.
     if (answers.length === 0 && holders.length > 0) throw time.late('no store has taken the order');

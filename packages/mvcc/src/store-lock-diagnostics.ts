@@ -29,7 +29,7 @@ const maxAnswerBytes = 4 * 1024 * 1024;
 const noKey = new Uint8Array(0);
 
 /** Tells operators which transactions hold locks and claims in the regions that a store leads. */
-export class StoreHolders {
+export class StoreLockDiagnostics {
   readonly #steps: RegionSteps;
 
   constructor(steps: RegionSteps) {

@@ -16,7 +16,7 @@ export interface SurveyParts {
 }
 
 /** What the stores have told. */
-export interface HolderSurvey {
+export interface LockSurvey {
   /** A transaction has one for each store. */
   readonly holders: readonly flotillapb.Holder[];
   /** The locks of the regions that no store has told of. */
@@ -36,7 +36,7 @@ const locksPerRequest = 256;
 const maxBareLocks = 20_000;
 
 /** Surveys all transactions, or `only` one. */
-export async function surveyHolders(parts: SurveyParts, time: CallTime, only = 0n): Promise<HolderSurvey> {
+export async function surveyLocks(parts: SurveyParts, time: CallTime, only = 0n): Promise<LockSurvey> {
   const [answers, regions] = await Promise.all([
     askEachStore(parts, flotillapb.Holders.listHolders, { startVersion: only }, time),
     transactionalRegions(parts, time),

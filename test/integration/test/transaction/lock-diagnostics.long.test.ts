@@ -1,7 +1,7 @@
 // What an operator sees of locks and claims, and what an abort does.
 import { collectionPrefix } from '@flotilla/region';
 import { TestCluster } from '@flotilla/test-harness';
-import { clusterKeyOf, HolderClient } from '@flotilla/transaction';
+import { clusterKeyOf, LockDiagnostics } from '@flotilla/transaction';
 import { expect, onTestFinished, test } from 'vitest';
 import { intercepting } from './faulty-channels.ts';
 import { never } from './queue-processes.ts';
@@ -22,7 +22,7 @@ async function start(nodes = 1, ofOperator: Plan = {}) {
   };
   const [holder, writer] = [programOf('holder'), programOf('writer')];
   await cluster.run(Promise.all([writer.orders.put('a', 0), writer.users.put('b', 0)]));
-  const operator = new HolderClient(cluster.transactionClientOptions('operator', ofOperator));
+  const operator = new LockDiagnostics(cluster.transactionClientOptions('operator', ofOperator));
   const list = async () => (await cluster.run(operator.list())).transactions;
   const abortFirst = async () => cluster.run(operator.abort((await list())[0]!.id));
   const values = () => cluster.run(Promise.all([writer.orders.get('a'), writer.users.get('b')]));

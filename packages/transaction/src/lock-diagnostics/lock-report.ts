@@ -3,7 +3,7 @@ import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText, splitEntryKey } from '@flotilla/region';
 import { boundedClient, type ClientInfo, clientText } from '@flotilla/runtime';
 import { collectionOfKey, msBetween, shownEntryKey, shownKey, shownTransactionalKey } from '@flotilla/txn-format';
-import type { HolderSurvey } from './holder-survey.ts';
+import type { LockSurvey } from './lock-survey.ts';
 
 /** A key for people. No text has a character that a terminal would interpret. */
 export interface ShownKey {
@@ -47,7 +47,7 @@ export interface HoldingTransaction {
 }
 
 /** The transactions that hold locks or claims: those that keep others waiting first, and then the oldest. */
-export interface HolderList {
+export interface LockReport {
   readonly transactions: readonly HoldingTransaction[];
   /** False if some regions could not be read. */
   readonly isComplete: boolean;
@@ -61,7 +61,7 @@ export type MayRead = (key: Uint8Array) => boolean;
 const maxShownKeys = 100;
 
 /** The list as of the timestamp `now`. With `mayRead`, it names and counts only such keys, and leaves out the transactions without any. */
-export function listOf(survey: HolderSurvey, now: bigint, mayRead?: MayRead): HolderList {
+export function listOf(survey: LockSurvey, now: bigint, mayRead?: MayRead): LockReport {
   const parts = [...survey.holders, ...holdersOfBareLocks(survey)].map((part) =>
     mayRead ? narrowed(part, mayRead) : part,
   );
@@ -85,7 +85,7 @@ function byStart<Item>(items: readonly Item[], startOf: (item: Item) => bigint):
 }
 
 /** A region that has just been split may be in a store's answer too. */
-function holdersOfBareLocks({ bareLocks, holders }: HolderSurvey): flotillapb.Holder[] {
+function holdersOfBareLocks({ bareLocks, holders }: LockSurvey): flotillapb.Holder[] {
   const nameOf = ({ key, lockVersion }: kvrpcpb.LockInfo): string => `${lockVersion} ${keyText(key)}`;
   const told = new Set(holders.flatMap(({ locks }) => locks.map(nameOf)));
   const further = bareLocks.filter((lock) => !told.has(nameOf(lock)));
@@ -160,7 +160,7 @@ function shownRange(start: Uint8Array): ShownKey {
 }
 
 /** The reason of a failure may name a key. */
-function notesOf({ bareRegions, failures, isCut }: HolderSurvey, tellsReason: boolean): string[] {
+function notesOf({ bareRegions, failures, isCut }: LockSurvey, tellsReason: boolean): string[] {
   const regions = (count: number): string => (count === 1 ? '1 region' : `${count} regions`);
   const notes: string[] = [];
   if (failures.length > 0)
