@@ -11,7 +11,7 @@ import { rawAccess } from './raw-access.ts';
 const noKey = new Uint8Array(0);
 const regionsPerPage = 1_024;
 /** An election or a merge may have to end first. */
-const cutTimeoutMs = 30_000;
+const snapshotTimeoutMs = 30_000;
 
 /** What differs between the connections to a cluster and to a directory. */
 export interface ConnectionPlan {
@@ -30,7 +30,7 @@ export function connectionOver(
   const { runtime, schedulerClient } = reach;
   const clientParts = { ...reach, config: { requestTimeoutMs: timeoutMs } };
   const client = createRawClient(clientParts);
-  // Many writes at once travel best over the streams of gRPC, and a cut is taken with streams.
+  // Many writes at once travel best over the streams of gRPC, and a snapshot is taken with streams.
   let bulk: RawClient | undefined;
   const bulkClient = (): RawClient => {
     bulk ??= createRawClient(clientParts);
@@ -68,7 +68,7 @@ export function connectionOver(
       schedulerClient,
       operators: connectOperators && (await operators(connecting)),
       runtime,
-      takeCut: (signal) => bulkClient().takeCut({ signal, timeoutMs: Math.max(timeoutMs, cutTimeoutMs) }),
+      takeCut: (signal) => bulkClient().takeCut({ signal, timeoutMs: Math.max(timeoutMs, snapshotTimeoutMs) }),
     }),
     records: async () => {
       const { ClusterRecords } = await import('@flotilla/archive/records');

@@ -8,6 +8,7 @@ export {
   HalfRestoredError,
   restoreMarkKey,
 } from './backup/cluster-backup.ts';
+export type { BackupPage, BackupSnapshot } from './backup-snapshot-reader.ts';
 export type { Items } from './batch-cutter.ts';
 export type { CallOptions } from './call-deadline.ts';
 export { refusedError } from './call-failure.ts';
@@ -36,7 +37,6 @@ export {
   resolveRawClientConfig,
   testRawClientConfig,
 } from './config.ts';
-export type { ClusterCut, CutPage } from './cut-reader.ts';
 export type { DeletedRange, DeleteRangeOptions } from './delete-range.ts';
 export { findStoreAt } from './find-store.ts';
 export { FramedStoreChannels, type FramedStoreChannelsOptions } from './framed-store-channels.ts';

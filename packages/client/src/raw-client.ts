@@ -1,12 +1,12 @@
 import { types } from 'node:util';
 import type { flotillapb } from '@flotilla/protocol';
 import { copyBytes, rangeFlawOf, runBounded, unpooled, withOwnBytes } from '@flotilla/runtime';
+import { takeBackupSnapshot } from './backup-snapshot.ts';
+import type { BackupSnapshot } from './backup-snapshot-reader.ts';
 import type { Items } from './batch-cutter.ts';
 import type { CallOptions } from './call-deadline.ts';
 import { InvalidArgumentError } from './client-error.ts';
-import { takeClusterCut } from './cluster-cut.ts';
 import { type RawClientConfig, resolveRawClientConfig } from './config.ts';
-import type { ClusterCut } from './cut-reader.ts';
 import { type DeletedRange, type DeleteRangeOptions, deleteRange } from './delete-range.ts';
 import { type KeyOperation, KeyRequest, keyResultOf } from './key-request.ts';
 import { KeySpace } from './key-space.ts';
@@ -71,7 +71,7 @@ export interface RawClient {
   /** One store's hash of a region. `compute` makes every replica compute it anew, and must be sent to the region's leader. */
   regionHash(storeId: number, request: flotillapb.RegionHashRequest, options?: CallOptions): Promise<RegionHashReport>;
   /** Everything in the cluster as of one moment, for which writes wait a moment. Has to be closed. */
-  takeCut(options?: CallOptions): Promise<ClusterCut>;
+  takeCut(options?: CallOptions): Promise<BackupSnapshot>;
   /** Ends the connections; what is under way rejects. */
   close(): Promise<void>;
 }
@@ -198,9 +198,9 @@ class RoutingRawClient implements RawClient {
     return fetchRegionHash(this.#parts, storeId, request, options);
   }
 
-  async takeCut(options: CallOptions = {}): Promise<ClusterCut> {
+  async takeCut(options: CallOptions = {}): Promise<BackupSnapshot> {
     checkOptionsOf.takeCut(options);
-    return takeClusterCut(this.#parts, options);
+    return takeBackupSnapshot(this.#parts, options);
   }
 
   async close(): Promise<void> {

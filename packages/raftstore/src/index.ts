@@ -1,4 +1,5 @@
 export { DamageError } from '@flotilla/engine';
+export type { BackupPairs, StoreBackupSnapshot } from './backup/store-backup-snapshot.ts';
 export type { FirstData } from './bootstrap.ts';
 export type { LeadershipChange, RegionChange, SnapshotEvent, SplitChange } from './change-feeds.ts';
 export type { CommandResult, RegionSnapshot, SnapshotScanOptions } from './command-result.ts';
@@ -11,7 +12,6 @@ export {
 } from './config.ts';
 export type { Inconsistency } from './consistency/inconsistency.ts';
 export type { CpuGauge } from './cpu/cpu-gauge.ts';
-export type { CutPairs, StoreCut } from './cut/store-cut.ts';
 export { type DiskRoom, type DiskSpace, NodeDiskSpace } from './disk/disk-space.ts';
 export { initialIndex } from './initial-state.ts';
 export { type LatencySummary, latencyBoundsMs } from './latency-histogram.ts';

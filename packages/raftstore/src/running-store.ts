@@ -5,12 +5,12 @@ import { raft_cmdpb as cmd } from '@flotilla/protocol';
 import type { Logger } from '@flotilla/runtime';
 import { BehaviorSubject, type Observable } from 'rxjs';
 import { adminCommand } from './admin-command.ts';
+import { beginStoreBackupSnapshot, type StoreBackupSnapshot } from './backup/store-backup-snapshot.ts';
+import { WriteGate } from './backup/write-gate.ts';
 import { catchUp } from './catch-up.ts';
 import type { LeadershipChange, RegionChange, SnapshotEvent, SplitChange } from './change-feeds.ts';
 import type { CommandResult } from './command-result.ts';
 import type { Inconsistency } from './consistency/inconsistency.ts';
-import { beginStoreCut, type StoreCut } from './cut/store-cut.ts';
-import { WriteGate } from './cut/write-gate.ts';
 import { drainLeaders } from './drain-leaders.ts';
 import { failPending } from './fail-pending.ts';
 import { type LeaderViewOutcome, type ViewCalls, viewAsLeader } from './leader-view.ts';
@@ -162,9 +162,9 @@ export class RunningStore implements RaftStore {
     else this.#wiring.route(regionId, message);
   }
 
-  beginCut(holdMs: number): StoreCut {
+  beginBackupSnapshot(holdMs: number): StoreBackupSnapshot {
     const wiring = this.#wiring;
-    return beginStoreCut({
+    return beginStoreBackupSnapshot({
       peers: wiring.raftWorker.peers,
       kinds: wiring.machines.kinds,
       kvEngine: this.#options.kvEngine,

@@ -1,9 +1,9 @@
 import type { SendOutcome } from '@flotilla/actor';
 import type { errorpb, flotillapb, raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
 import type { Observable } from 'rxjs';
+import type { StoreBackupSnapshot } from './backup/store-backup-snapshot.ts';
 import type { LeadershipChange } from './change-feeds.ts';
 import type { CommandResult } from './command-result.ts';
-import type { StoreCut } from './cut/store-cut.ts';
 import type { LeaderViewOutcome } from './leader-view.ts';
 import type { SubscribeOutcome } from './machine/region-machines.ts';
 import type { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
@@ -15,7 +15,7 @@ export type ConsistencyOutcome =
 
 /**
  * A running store as servers, clients in the same process and tests see it. A `RaftStore` has every method. Other implementations may omit
- * `submit` (callers then use `execute`), `leaderView` (needed for transactions) and `beginCut` (needed for backups).
+ * `submit` (callers then use `execute`), `leaderView` (needed for transactions) and `beginBackupSnapshot` (needed for backups).
  */
 export interface RaftStoreHandle {
   readonly storeId: number;
@@ -50,8 +50,8 @@ export interface RaftStoreHandle {
    * Refused with an error as `execute` has them. The store ends a subscription when its replica goes or loses its leader.
    */
   subscribe(key: Uint8Array, payload: Uint8Array): SubscribeOutcome;
-  /** Has clients' writes wait for `holdMs` at the most, and begins this store's part of a cut through the cluster; see `StoreCut`. */
-  beginCut?(holdMs: number): StoreCut;
+  /** Has clients' writes wait for `holdMs` at the most, and begins this store's part of a consistent snapshot of the cluster; see `StoreBackupSnapshot`. */
+  beginBackupSnapshot?(holdMs: number): StoreBackupSnapshot;
   /** Every peer of this store, by region id; with `regionId`, other regions may be left out. */
   status(regionId?: number): readonly flotillapb.RegionStatus[];
   /** Leadership of this store's peers as it changes, one array per batch. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findCut } from '../src/view/load-cut.ts';
+import { findSplitKey } from '../src/view/load-split.ts';
 import { affordableShareOf, findUnpaidBoundary } from '../src/view/split-price.ts';
 
 const noKey = new Uint8Array(0);
@@ -8,27 +8,27 @@ const parting = (first: number, last: number, cost: number) => ({ firstKey: keyO
 const range = (start: number, end: number) => ({ startKey: keyOf(start), endKey: keyOf(end) });
 
 /** The verdict on an even load of 100 on the keys from 100 to 199. */
-function cutOf(stores: number, ...partings: ReturnType<typeof parting>[]) {
+function splitOf(stores: number, ...partings: ReturnType<typeof parting>[]) {
   const samples = Array.from({ length: 100 }, (_, at) => ({
     firstKey: keyOf(100 + ((at * 37) % 100)),
     lastKey: noKey,
     cost: 1,
   }));
-  const cut = findCut(samples, range(100, 200), { partings, affordableShare: affordableShareOf(stores, 3) });
-  return cut?.type === 'cut' ? Number(Buffer.from(cut.key).toString()) : cut?.type;
+  const split = findSplitKey(samples, range(100, 200), { partings, affordableShare: affordableShareOf(stores, 3) });
+  return split?.type === 'split' ? Number(Buffer.from(split.key).toString()) : split?.type;
 }
 
-test('a cut may add more where more stores can take the parts', () => {
+test('a split may add more where more stores can take the parts', () => {
   const everywhere = parting(100, 199, 60);
-  expect([cutOf(3, everywhere), cutOf(9, everywhere)]).toEqual(['crossingCommits', 150]);
+  expect([splitOf(3, everywhere), splitOf(9, everywhere)]).toEqual(['crossingCommits', 150]);
 });
 
-test('a cut goes around the keys that are committed together', () => {
-  expect(cutOf(3, parting(130, 159, 60))).toBe(160);
+test('a split goes around the keys that are committed together', () => {
+  expect(splitOf(3, parting(130, 159, 60))).toBe(160);
 });
 
-test('a commit that has keys in other regions does not count as a whole against a cut', () => {
-  expect(cutOf(3, parting(100, 300, 60))).toBe(150);
+test('a commit that has keys in other regions does not count as a whole against a split', () => {
+  expect(splitOf(3, parting(100, 300, 60))).toBe(150);
 });
 
 test.each([

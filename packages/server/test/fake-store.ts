@@ -5,7 +5,7 @@ import type {
   RaftStoreHandle,
   RegionSnapshot,
   SnapshotReceiver,
-  StoreCut,
+  StoreBackupSnapshot,
   SubscribeOutcome,
 } from '@flotilla/raftstore';
 import { NEVER } from 'rxjs';
@@ -170,7 +170,7 @@ export class FakeStore implements RaftStoreHandle {
     return { type: 'hashed', hash };
   }
 
-  beginCut(): StoreCut {
+  beginBackupSnapshot(): StoreBackupSnapshot {
     return {
       regions: this.status(),
       take: async () => undefined,

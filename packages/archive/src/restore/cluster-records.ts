@@ -81,12 +81,12 @@ export class ClusterRecords {
 
   /** Whether the cluster has neither keys nor transactions. */
   async isEmpty(signal: AbortSignal): Promise<boolean> {
-    const cut = await this.#client.takeCut({ signal, timeoutMs: patienceMs });
+    const snapshot = await this.#client.takeCut({ signal, timeoutMs: patienceMs });
     try {
-      for await (const { pairs } of cut.pages()) if (pairs.some(({ key }) => !isOfNewCluster(key))) return false;
+      for await (const { pairs } of snapshot.pages()) if (pairs.some(({ key }) => !isOfNewCluster(key))) return false;
       return true;
     } finally {
-      await cut.close();
+      await snapshot.close();
     }
   }
 

@@ -1,4 +1,10 @@
-import { type BackupSource, backUpCluster, type ClusterCut, type CutPage, UnavailableError } from '@flotilla/client';
+import {
+  type BackupPage,
+  type BackupSnapshot,
+  type BackupSource,
+  backUpCluster,
+  UnavailableError,
+} from '@flotilla/client';
 import { parseRecordKey } from '@flotilla/coordination/machine';
 import { coordinationpb } from '@flotilla/protocol';
 import { assert } from '@flotilla/runtime';
@@ -21,7 +27,7 @@ export interface BackupParts extends SessionParts {
 }
 
 /** An election or a merge may have to end first. */
-const cutTimeoutMs = 30_000;
+const snapshotTimeoutMs = 30_000;
 
 /**
  * Writes an ordinary backup of the database in parts, and then its manifest. `base` is a file that was stored before the call. The changes
@@ -29,14 +35,14 @@ const cutTimeoutMs = 30_000;
  */
 export async function writeFullBackup(parts: BackupParts, name: string, base: ChangeFileHeader): Promise<Manifest> {
   const { database, log, runtime, signal } = parts;
-  const summary = new CutSummary();
+  const summary = new SnapshotSummary();
   const upload = new PartUpload(parts, name);
   let marking: Promise<StoredMark | undefined> | undefined;
-  const takeCut = async (): Promise<ClusterCut> => {
-    const cut = await database.records.takeCut({ signal, timeoutMs: cutTimeoutMs });
+  const takeCut = async (): Promise<BackupSnapshot> => {
+    const snapshot = await database.records.takeCut({ signal, timeoutMs: snapshotTimeoutMs });
     marking = parts.rounds.complete('wanted');
     marking.then(parts.onBackupBegun, () => {});
-    return summary.watch(cut);
+    return summary.watch(snapshot);
   };
   await using operators = await database.connectOperators?.(signal);
   const source: BackupSource = { schedulerClient: database.schedulerClient, operators, runtime, takeCut };
@@ -96,18 +102,18 @@ class PartUpload {
     assert(typeof chunk !== 'string', 'a backup is written as bytes');
     this.#chunks.push(chunk);
     this.#bytes += chunk.length;
-    if (this.#bytes >= this.#parts.limits.fileBytes) await this.#cut();
+    if (this.#bytes >= this.#parts.limits.fileBytes) await this.#endPart();
   };
 
   async end(): Promise<void> {
-    if (this.#bytes > 0) await this.#cut();
+    if (this.#bytes > 0) await this.#endPart();
     await this.#uploading;
   }
 
-  async #cut(): Promise<void> {
+  async #endPart(): Promise<void> {
     await this.#uploading;
     this.#uploading = store(this.#parts, partFileOf(this.#name, this.count), Buffer.concat(this.#chunks));
-    // The next cut, or the end, hears of a failure.
+    // The next part, or the end, hears of a failure.
     this.#uploading.catch(() => {});
     this.count += 1;
     this.#chunks = [];
@@ -116,18 +122,22 @@ class PartUpload {
 }
 
 /** What a manifest tells of the records of its backup. */
-class CutSummary {
+class SnapshotSummary {
   hasRawKeys = false;
   revision = 0;
   accountsRevision = 0;
 
-  /** The same cut, whose pages are looked at on their way. */
-  watch(cut: ClusterCut): ClusterCut {
-    return { approximateBytes: cut.approximateBytes, pages: () => this.#pages(cut), close: () => cut.close() };
+  /** The same snapshot, whose pages are looked at on their way. */
+  watch(snapshot: BackupSnapshot): BackupSnapshot {
+    return {
+      approximateBytes: snapshot.approximateBytes,
+      pages: () => this.#pages(snapshot),
+      close: () => snapshot.close(),
+    };
   }
 
-  async *#pages(cut: ClusterCut): AsyncGenerator<CutPage> {
-    for await (const page of cut.pages()) {
+  async *#pages(snapshot: BackupSnapshot): AsyncGenerator<BackupPage> {
+    for await (const page of snapshot.pages()) {
       for (const { key, value } of page.pairs) {
         if (page.columnFamily === 'default' && isMachineRecord(key)) this.#seeMachine(key, value);
         else this.hasRawKeys ||= isRawKey(key);

@@ -6,8 +6,8 @@ import {
   timestampCallsOf,
   unlessUnimplemented,
 } from '@flotilla/scheduler-client';
+import type { BackupSnapshot } from '../backup-snapshot-reader.ts';
 import { CancelledError, RejectedError, UnavailableError } from '../client-error.ts';
-import type { ClusterCut } from '../cut-reader.ts';
 import { type BackupSize, backupFormat, writeBackup } from './backup-writer.ts';
 
 /** Tells that a restore is under way, and of which backup. No client's keys begin with its letter. */
@@ -26,7 +26,7 @@ export interface BackupSource {
   /** Absent for a database without a node, which has no settings to keep. */
   readonly operators?: Pick<OperatorClient, 'getMembers' | 'listSettings' | 'listSchedulers'> | undefined;
   readonly runtime: Pick<Runtime, 'clock' | 'random'>;
-  takeCut(signal: AbortSignal): Promise<ClusterCut>;
+  takeCut(signal: AbortSignal): Promise<BackupSnapshot>;
 }
 
 /** Where a backup goes. */
@@ -51,8 +51,8 @@ export interface BackupObserver {
   readonly onRepeat?: ((reason: Error) => void) | undefined;
 }
 
-/** Cuts that are begun when a store goes away with its part of one. */
-const maxCuts = 3;
+/** Snapshots that are begun when a store goes away with its part of one. */
+const maxSnapshots = 3;
 
 /**
  * Writes everything that a cluster holds at one moment.
@@ -69,28 +69,28 @@ export async function backUpCluster(
     try {
       // The target is opened first, so that a wrong name does not hold the cluster's writes.
       return await target.fill((write) =>
-        writeCut(source, observer, (chunk) => {
+        writeSnapshot(source, observer, (chunk) => {
           hasWritten = true;
           return write(chunk);
         }),
       );
     } catch (error) {
       const mayRepeat = error instanceof UnavailableError && !(target.isStream && hasWritten);
-      if (!mayRepeat || observer.signal.aborted || attempt === maxCuts) throw error;
+      if (!mayRepeat || observer.signal.aborted || attempt === maxSnapshots) throw error;
       observer.onRepeat?.(error);
     }
   }
 }
 
-async function writeCut(source: BackupSource, observer: BackupObserver, write: FileWrite): Promise<BackupSize> {
-  const cut = await source.takeCut(observer.signal);
-  const { approximateBytes } = cut;
+async function writeSnapshot(source: BackupSource, observer: BackupObserver, write: FileWrite): Promise<BackupSize> {
+  const snapshot = await source.takeCut(observer.signal);
+  const { approximateBytes } = snapshot;
   // The reader may be waiting for a silent store.
-  const stopListening = whenAborted(observer.signal, () => void cut.close());
+  const stopListening = whenAborted(observer.signal, () => void snapshot.close());
   try {
     return await writeBackup(write, {
       header: await headerOf(source, observer.signal),
-      pages: pagesOf(cut, observer.signal),
+      pages: pagesOf(snapshot, observer.signal),
       onProgress: (size) => {
         const totalBytes = approximateBytes === 0 ? undefined : Math.max(approximateBytes, size.bytes);
         observer.onProgress?.({ ...size, totalBytes });
@@ -98,19 +98,19 @@ async function writeCut(source: BackupSource, observer: BackupObserver, write: F
     });
   } finally {
     stopListening();
-    await cut.close();
+    await snapshot.close();
   }
 }
 
-async function* pagesOf(cut: ClusterCut, signal: AbortSignal): AsyncGenerator<flotillapb.CutPage> {
-  for await (const { columnFamily: cf, pairs } of cut.pages()) {
+async function* pagesOf(snapshot: BackupSnapshot, signal: AbortSignal): AsyncGenerator<flotillapb.CutPage> {
+  for await (const { columnFamily: cf, pairs } of snapshot.pages()) {
     if (signal.aborted) throw new CancelledError('the caller gave up', { cause: signal.reason });
     if (cf === 'default' && pairs.some(({ key }) => restoreMarkKey.equals(key))) throw new HalfRestoredError();
     yield flotillapb.CutPage.create({ cf, pairs });
   }
 }
 
-/** After the cut was taken, so that the timestamp is later than everything in it. */
+/** After the snapshot was taken, so that the timestamp is later than everything in it. */
 async function headerOf(source: BackupSource, signal: AbortSignal): Promise<flotillapb.BackupHeader> {
   const { operators, runtime, schedulerClient } = source;
   const timeMs = Math.floor(runtime.clock.wallMs());

@@ -1,7 +1,6 @@
 import { dataKey, dataRange, type Engine, userKey, type WriteBatch } from '@flotilla/engine';
 import { isKeyInRegion } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import { CutSubscription } from './cut-subscription.ts';
 import type {
   MachineBatch,
   MachineLeadership,
@@ -11,6 +10,7 @@ import type {
   RegionMachineHost,
   RegionMachineKind,
 } from './region-machine.ts';
+import { RevocableSubscription } from './revocable-subscription.ts';
 
 /** The machine's keys live where those of users do. */
 const family = 'default';
@@ -32,7 +32,7 @@ export interface AppliedCall {
 export class MachineReplica {
   readonly kind: RegionMachineKind;
   readonly #machine: RegionMachine;
-  readonly #subscriptions = new Set<CutSubscription>();
+  readonly #subscriptions = new Set<RevocableSubscription>();
   readonly #loading: Promise<void>;
   #isLoaded = false;
   #isLoading = true;
@@ -94,7 +94,7 @@ export class MachineReplica {
 
   subscribe(payload: Uint8Array): ReplicaSubscription {
     assert(this.isReady, 'a machine is loaded before it is followed', { machine: this.kind.name });
-    const subscription = new CutSubscription(this.#machine.subscribe(payload), (self) =>
+    const subscription = new RevocableSubscription(this.#machine.subscribe(payload), (self) =>
       this.#subscriptions.delete(self),
     );
     this.#subscriptions.add(subscription);

@@ -2,7 +2,7 @@ import { type errorpb, raft_cmdpb, type schedulerpb } from '@flotilla/protocol';
 import { epochOf, findPeer, isSameEpoch } from '@flotilla/region';
 import { adminCommand } from '../admin-command.ts';
 import type { Reply } from '../reply.ts';
-import { awaitsCut } from '../split/cut-before-copy.ts';
+import { awaitsSplit } from '../split/split-before-copy.ts';
 import { prepareSplit } from '../split/split-preparation.ts';
 import { handleCommand } from './command-proposer.ts';
 import type { Replica } from './replica.ts';
@@ -27,7 +27,7 @@ export function followOrder(peer: Replica, order: schedulerpb.RegionHeartbeatRes
   };
   if (isCurrent(peer, order)) peer.sizeEstimate.allowGrowth(order.mayGrow === true);
   // The scheduler then places each part by itself, within its limits.
-  if (addsMember(peer, order) && awaitsCut(peer)) return;
+  if (addsMember(peer, order) && awaitsSplit(peer)) return;
   const admin = adminRequestOf(order);
   if (admin !== undefined) handleCommand(peer, adminCommand({ regionId, regionEpoch, peer: targetPeer }, admin), reply);
   else if (splitRegion !== undefined) prepareSplit(peer, regionEpoch, splitRegion.keys, reply);

@@ -1,10 +1,10 @@
-import { awaitsCut } from '../split/cut-before-copy.ts';
+import { awaitsSplit } from '../split/split-before-copy.ts';
 import type { Replica } from './replica.ts';
 
 /** Whether a replica may have a snapshot generated now. Whoever needs the snapshot asks again. */
 export function mayGenerateSnapshot(peer: Replica): boolean {
   const { context, regionId, sizeEstimate, snapshotSource } = peer;
-  if (context.disk.isFull || awaitsCut(peer)) return false;
+  if (context.disk.isFull || awaitsSplit(peer)) return false;
   const isSmall = (sizeEstimate.size?.bytes ?? 0) * 8 < context.config.regionMaxBytes;
   // Raft does not show when a rebuilt replica has its data, so that one snapshot takes no slot.
   if (sizeEstimate.growth === undefined || isSmall || !hasReceiver(peer)) return true;

@@ -9,7 +9,7 @@ export interface Copy {
 const slots = 3;
 
 /**
- * Lets a store have only a few snapshots under way. The parts of a region that was cut are all needed at the same moment, and their
+ * Lets a store have only a few snapshots under way. The parts of a region that was split are all needed at the same moment, and their
  * files together would take as much disk as those of the whole.
  *
  * Invariant: a slot is held for a limited time, so a receiver that is stuck does not stop the others.

@@ -1,12 +1,12 @@
 import type { RaftStoreConfig } from '../config.ts';
 
-/** In election timeouts: how long copies wait for a split whose keys were found, and when the next attempt at a cut may begin. */
+/** In election timeouts: how long copies wait for a split whose keys were found, and when the next attempt at a split may begin. */
 const splitElections = 6;
 const retryElections = 60;
 /** In election timeouts: how long a region that was found small is copied without another look. */
 const smallElections = 2;
 
-/** What a leader knows of whether its region may grow, and of its last attempt to cut the region before a copy. */
+/** What a leader knows of whether its region may grow, and of its last attempt to split the region before a copy. */
 export class Growth {
   /** Whether a copy waits for the measurement under way. */
   isAwaited = false;
@@ -18,7 +18,7 @@ export class Growth {
     this.#electionMs = config.electionTicks * config.tickIntervalMs;
   }
 
-  /** True until the scheduler says otherwise, so that a new leader cuts nothing for lack of an answer. */
+  /** True until the scheduler says otherwise, so that a new leader splits nothing for lack of an answer. */
   get isAllowed(): boolean {
     return this.#isAllowed;
   }

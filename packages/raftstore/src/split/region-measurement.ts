@@ -4,8 +4,8 @@ import { failed, serverIsBusy } from '../region-error.ts';
 import type { Reply } from '../reply.ts';
 import type { SplitCheckTask } from '../split-check-worker/message.ts';
 
-/** A grown region is cut in one go, into as many parts as the scheduler gives ids for. */
-const maxCutKeys = 256;
+/** A grown region is split in one go, into as many parts as the scheduler gives ids for. */
+const maxGrownSplitKeys = 256;
 
 /** The data of a state machine stay in one region, however large. */
 export function isNeverSplit({ context, region }: Replica): boolean {
@@ -13,10 +13,10 @@ export function isNeverSplit({ context, region }: Replica): boolean {
 }
 
 /**
- * Schedules a measurement of the region; returns whether the split-check worker accepted it. A `cut` looks for parts of
+ * Schedules a measurement of the region; returns whether the split-check worker accepted it. A `split` looks for parts of
  * `regionSplitBytes` also in a region that may grow.
  */
-export function measure(peer: Replica, purpose: 'size' | 'cut' = 'size'): boolean {
+export function measure(peer: Replica, purpose: 'size' | 'split' = 'size'): boolean {
   if (!peer.context.scheduleSplitCheck({ ...taskOf(peer, 'size'), ...wayOf(peer, purpose) })) return false;
   peer.sizeEstimate.begin();
   return true;
@@ -32,11 +32,11 @@ export function findMiddle(peer: Replica, reply: Reply): void {
   else reply(failed(serverIsBusy('the queue of split checks is full'), peer.term));
 }
 
-function wayOf(peer: Replica, purpose: 'size' | 'cut'): Partial<SplitCheckTask> {
+function wayOf(peer: Replica, purpose: 'size' | 'split'): Partial<SplitCheckTask> {
   const { growth, needsEstimate, size } = peer.sizeEstimate;
   const { grownRegionBytes = 0, measuresLazily } = peer.context.config;
   if (growth === undefined || isNeverSplit(peer)) return { isEstimate: needsEstimate };
-  if (purpose === 'cut' || !growth.isAllowed) return { maxSplitKeys: maxCutKeys };
+  if (purpose === 'split' || !growth.isAllowed) return { maxSplitKeys: maxGrownSplitKeys };
   return { isEstimate: measuresLazily, growth: { maxBytes: grownRegionBytes, largeAtBytes: size?.largeAtBytes } };
 }
 

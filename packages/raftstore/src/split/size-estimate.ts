@@ -75,7 +75,7 @@ export class SizeEstimate {
     return this.growth?.isAllowed === true && factor >= 1 ? factor : undefined;
   }
 
-  /** Whether a rough size no longer does, because the region is to be cut, or its tables may have shrunk. */
+  /** Whether a rough size no longer does, because the region is to be split, or its tables may have shrunk. */
   get isOutdated(): boolean {
     if (this.#measured?.isRough !== true) return false;
     return (

@@ -2,8 +2,8 @@ import type { Replica } from '../peer/replica.ts';
 import { failed, invalidRequest, regionNotFound, serverIsBusy } from '../region-error.ts';
 import { ignoreReply, type Reply } from '../reply.ts';
 import type { SplitCheckResult } from '../split-check-worker/message.ts';
-import { noteMeasurement } from './cut-before-copy.ts';
 import { isNeverSplit, measure } from './region-measurement.ts';
+import { noteMeasurement } from './split-before-copy.ts';
 import { prepareSplit } from './split-preparation.ts';
 
 /** Decides at each tick whether the leader has its region measured. A region that turns out to be too large is split. */

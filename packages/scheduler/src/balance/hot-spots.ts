@@ -1,7 +1,7 @@
 import type { flotillapb } from '@flotilla/protocol';
 import { loadSettingsOf } from '../settings/placement-settings.ts';
 import type { ClusterView, LoadView } from '../view/cluster-view.ts';
-import type { CutObstacle } from '../view/load-cut.ts';
+import type { LoadSplitObstacle } from '../view/load-split.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { type LoadedStore, loadedStores } from './store-loads.ts';
 
@@ -18,7 +18,9 @@ export interface LoadSummary {
 const dominantShare = 0.5;
 const noKey = new Uint8Array(0);
 
-const obstacles: Readonly<Record<CutObstacle | 'oneStore' | 'machine' | 'switchedOff', Omit<SplitObstacle, 'key'>>> = {
+const obstacles: Readonly<
+  Record<LoadSplitObstacle | 'oneStore' | 'machine' | 'switchedOff', Omit<SplitObstacle, 'key'>>
+> = {
   oneKey: {
     cause: 'most of its load is on one key or one queue',
     advice: 'Spread the work over several keys or queues, or cache what is read.',
@@ -64,9 +66,9 @@ export function splitObstacleOf(
   load: LoadView,
 ): SplitObstacle | undefined {
   if (region.neverMerges === true) return { ...obstacles.machine, key: noKey };
-  const cut = load.cutOf(region.region);
-  if (cut === undefined) return undefined;
-  if (cut.type !== 'cut') return { ...obstacles[cut.type], key: cut.key };
+  const split = load.splitOf(region.region);
+  if (split === undefined) return undefined;
+  if (split.type !== 'split') return { ...obstacles[split.type], key: split.key };
   if (isAlone) return { ...obstacles.oneStore, key: noKey };
   return loadSettingsOf(view.settings).splitByLoad ? undefined : { ...obstacles.switchedOff, key: noKey };
 }

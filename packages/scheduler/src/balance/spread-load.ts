@@ -156,7 +156,7 @@ function isReady(replica: LoadedReplica, { load, source, targets, view }: Scene)
   if (leading === undefined || !loadSettingsOf(view.settings).splitByLoad) return true;
   if (load.coresOf(region.id, leading.store.id, true) <= mostLeaderCores(leading)) return true;
   if (load.isSampling(region)) return false;
-  return isLeader || !leading.isFarAbove || neverMerges === true || load.cutOf(region)?.type !== 'cut';
+  return isLeader || !leading.isFarAbove || neverMerges === true || load.splitOf(region)?.type !== 'split';
 }
 
 function isAtRest(region: RegionView, view: ClusterView): boolean {
@@ -232,12 +232,12 @@ function planRelief({ movesData, replica, target }: Relief, scene: Scene): Opera
   return heir === undefined ? undefined : planTransfer(region, heir, motive);
 }
 
-/** Splits the first of some regions whose load has a cut. */
+/** Splits the first of some regions whose load has a split key. */
 function planSplit(replicas: readonly LoadedReplica[], scene: Scene): OperatorPlan | undefined {
   for (const { cores, region } of replicas) {
-    const cut = scene.load.cutOf(region.region);
-    if (cut?.type !== 'cut') continue;
-    const step = { type: 'splitRegion', keys: [cut.key], version: region.region.regionEpoch?.version ?? 0 } as const;
+    const split = scene.load.splitOf(region.region);
+    if (split?.type !== 'split') continue;
+    const step = { type: 'splitRegion', keys: [split.key], version: region.region.regionEpoch?.version ?? 0 } as const;
     const motive = motiveOf(scene, `with ${describeCores(cores)} this region is too heavy to even that out`);
     return planOf(region, [step], [], motive);
   }

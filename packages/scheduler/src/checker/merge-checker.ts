@@ -61,7 +61,7 @@ function limitOf(
   return limit === defaultPlacementSettings[name] && mayGrow(region, view) ? Infinity : limit;
 }
 
-/** A merge must not make a region that is then cut for its size. */
+/** A merge must not make a region that is then split for its size. */
 function sumObjection(region: RegionView, target: RegionView, view: ClusterView): string | undefined {
   const mergedBytes = view.wantedSizeOf?.(target.region).mergedBytes ?? Infinity;
   if (mergedBytes === Infinity) return undefined;

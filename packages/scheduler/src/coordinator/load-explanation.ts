@@ -39,9 +39,9 @@ function explainSplit(region: RegionView, isAlone: boolean, view: ClusterView, l
     const place = obstacle.key.length === 0 ? '' : `; the load lies at ${hexOf(obstacle.key)}`;
     return `it is not split for its load, as ${obstacle.cause}${place}`;
   }
-  const cut = load.cutOf(region.region);
-  if (cut?.type !== 'cut') return 'too few of its requests have been sampled to tell where its load halves';
-  return `a split at ${hexOf(cut.key)} would leave ${Math.round(100 * cut.leftShare)} % of its load before that key`;
+  const split = load.splitOf(region.region);
+  if (split?.type !== 'split') return 'too few of its requests have been sampled to tell where its load halves';
+  return `a split at ${hexOf(split.key)} would leave ${Math.round(100 * split.leftShare)} % of its load before that key`;
 }
 
 function hexOf(key: Uint8Array): string {

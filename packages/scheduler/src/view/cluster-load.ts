@@ -8,7 +8,7 @@ import type { Clock } from '@flotilla/runtime';
 import { loadSettingsOf, type PlacementSettings } from '../settings/placement-settings.ts';
 import type { LoadView } from './cluster-view.ts';
 import { CopyingStores, type Effort } from './copying-stores.ts';
-import { findCut, type LoadCut } from './load-cut.ts';
+import { findSplitKey, type LoadSplit } from './load-split.ts';
 import { affordableShareOf, findUnpaidBoundary, type SplitPart } from './split-price.ts';
 
 /** The cores that a node uses without any request. */
@@ -31,7 +31,7 @@ const settledShare = 0.75;
 const newWindows = 4;
 /** A lasting load counts as paused, and not as ended, for so many load windows. */
 const pauseWindows = 6;
-/** Samples count for a cut once they cover this share of the load window, and are kept for twice as long. */
+/** Samples count for a split once they cover this share of the load window, and are kept for twice as long. */
 const sampledShare = 0.25;
 
 interface StoreReport extends Effort {
@@ -73,7 +73,7 @@ interface RegionLoad {
   /** The last figure of a leader, which outlasts a change of leader. */
   leaderCores: number | undefined;
   readonly sampled: Sampled[];
-  cut: LoadCut | undefined;
+  split: LoadSplit | undefined;
 }
 
 /** Remembers what the stores have reported of their load. Only regions with a noticeable load take memory. */
@@ -186,15 +186,15 @@ export class ClusterLoad implements LoadView {
     return known.sampled.length < 2 || coveredMsOf(known.sampled) < sampledShare * this.#windowMs;
   }
 
-  cutOf(region: metapb.Region): LoadCut | undefined {
+  splitOf(region: metapb.Region): LoadSplit | undefined {
     const known = this.#regions.get(region.id);
     if (known === undefined || this.isSampling(region)) return undefined;
-    known.cut ??= findCut(
+    known.split ??= findSplitKey(
       known.sampled.flatMap(({ samples }) => samples),
       region,
       { partings: known.sampled.flatMap(({ partings }) => partings), affordableShare: this.#affordableShare },
     );
-    return known.cut;
+    return known.split;
   }
 
   unpaidBoundaryOf(parts: readonly metapb.Region[]): number | undefined {
@@ -279,14 +279,14 @@ export class ClusterLoad implements LoadView {
     if (!isLeader) return;
     region.leaderCores = mean;
     if (mean >= warmShare * loadSettingsOf(this.#settings()).busyCores) this.#noteWarm(regionId);
-    region.cut = undefined;
+    region.split = undefined;
     region.sampled.push({ samples, partings: partings?.samples ?? [], intervalMs });
     const keptMs = 2 * sampledShare * this.#windowMs;
     while (region.sampled.length > 2 && coveredMsOf(region.sampled.slice(1)) >= keptMs) region.sampled.shift();
   }
 
   #begin(regionId: number, version: number): RegionLoad {
-    const region: RegionLoad = { version, replicas: new Map(), leaderCores: undefined, sampled: [], cut: undefined };
+    const region: RegionLoad = { version, replicas: new Map(), leaderCores: undefined, sampled: [], split: undefined };
     this.#regions.set(regionId, region);
     return region;
   }

@@ -2,7 +2,7 @@ import type { metapb } from '@flotilla/protocol';
 import type { Random } from '@flotilla/runtime';
 import type { OperatorStep, WantedSize } from '@flotilla/scheduler-client';
 import type { PlacementSettings } from '../settings/placement-settings.ts';
-import type { LoadCut } from './load-cut.ts';
+import type { LoadSplit } from './load-split.ts';
 import type { RegionTable } from './region-table.ts';
 
 /** A store as decisions see it. */
@@ -103,7 +103,7 @@ export interface LoadView {
   /** Whether the region has had its range for too short a time to tell where its load halves. */
   isSampling(region: metapb.Region): boolean;
   /** Where a split would halve the region's load, or why nowhere; `undefined` while there are too few samples. */
-  cutOf(region: metapb.Region): LoadCut | undefined;
+  splitOf(region: metapb.Region): LoadSplit | undefined;
   /** If the splits between some adjacent regions cost more than they spread: the position of the region behind the dearest boundary. */
   unpaidBoundaryOf?(parts: readonly metapb.Region[]): number | undefined;
   /** Whether the region has had too much load in the last minutes to merge. */

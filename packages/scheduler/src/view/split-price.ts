@@ -1,11 +1,11 @@
 // What a split by load adds, and whether that is worth what the split can move to other stores.
 //
 // A commit that crosses a region boundary takes two phases. Leaders sample their commits by the cost that a boundary among the keys adds:
-// these samples are the partings. Those within one region tell what a cut would add, and those across regions what the cuts have added.
+// these samples are the partings. Those within one region tell what a split would add, and those across regions what the splits have added.
 import type { schedulerpb } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion, type KeyRange } from '@flotilla/region';
 
-/** What a cut of a region is judged by, beside the sample of its requests. */
+/** What a split of a region is judged by, beside the sample of its requests. */
 export interface SplitPrice {
   /** In the unit of the requests' costs. */
   readonly partings: readonly schedulerpb.KeySample[];
@@ -29,7 +29,7 @@ export const noPrice: SplitPrice = { partings: [], affordableShare: 0 };
 const leastAffordable = 0.3;
 /** What the share grows by with each further set of stores that could hold a part by itself. */
 const affordablePerSet = 1.5;
-/** Splits are undone only at this multiple of what a cut may add, so that the noise of the samples does not split and merge in turn. */
+/** Splits are undone only at this multiple of what a split may add, so that the noise of the samples does not split and merge in turn. */
 const undoFactor = 1.5;
 
 /** The cost that a split may add in a cluster of so many stores, as a share of the load that the split makes movable. */
@@ -37,7 +37,7 @@ export function affordableShareOf(stores: number, replicas: number): number {
   return leastAffordable + affordablePerSet * Math.max(0, stores / replicas - 1);
 }
 
-/** Tells what a cut of a region at a key would add. The keys have to be asked for in rising order. */
+/** Tells what a split of a region at a key would add. The keys have to be asked for in rising order. */
 export function addedCostAt(partings: readonly schedulerpb.KeySample[], range: KeyRange): (key: Uint8Array) => number {
   const changes = within(partings, range)
     .flatMap(({ cost, firstKey, lastKey }) => [
@@ -75,7 +75,7 @@ export function findUnpaidBoundary(parts: readonly SplitPart[], affordableShare:
   return 1 + added.indexOf(Math.max(...added));
 }
 
-/** A sample without a last key has keys that differ only beyond the sampled bytes, where no cut falls. */
+/** A sample without a last key has keys that differ only beyond the sampled bytes, where no split falls. */
 function within(partings: readonly schedulerpb.KeySample[], range: KeyRange): schedulerpb.KeySample[] {
   return partings.filter((parting) => parting.lastKey.length > 0 && liesIn(parting, range));
 }

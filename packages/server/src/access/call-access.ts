@@ -48,7 +48,7 @@ const monitor = { type: 'monitor' } as const;
 /** Any user with a grant may look up regions and stores, because clients need them for routing. */
 const membership = { type: 'membership' } as const;
 
-const { headerOnly, ofCut, ofOperator, ofRegion } = cluster;
+const { headerOnly, ofBackupSnapshot, ofOperator, ofRegion } = cluster;
 
 const tables = [
   rulesOf(schedulerpb.Scheduler, {
@@ -165,9 +165,9 @@ const tables = [
   rulesOf(flotillapb.Backups, {
     holdWrites: call(admin, cluster.holdWrites),
     takeCut: call(order, cluster.takeCut),
-    releaseWrites: call(admin, ofCut),
+    releaseWrites: call(admin, ofBackupSnapshot),
     readCut: call(admin, cluster.readCut),
-    endCut: call(admin, ofCut),
+    endCut: call(admin, ofBackupSnapshot),
   }),
   rulesOf(flotillapb.Members, {
     ...{ introduce: 'node', deliver: 'node', deliverWhole: 'node', addMember: 'node' },

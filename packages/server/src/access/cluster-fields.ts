@@ -16,7 +16,7 @@ const context: Rule<kvrpcpb.Context> = regionContext;
 
 const ofRegion = { header, regionId: compared };
 const ofStore = { header, storeId: compared };
-const ofCut = { cutId: compared };
+const ofBackupSnapshot = { cutId: compared };
 
 /** The rules of the fields of each request. */
 export const clusterFields = {
@@ -25,7 +25,7 @@ export const clusterFields = {
   ofRegion,
   ofStore,
   ofOperator: { header, operatorId: compared },
-  ofCut,
+  ofBackupSnapshot,
   /** The oracle gives out up to 2^18 timestamps at a time, and paces each user. */
   timestamps: { header, count: boundedByHandler },
   getAllStores: { header, excludeTombstoneStores: flag },
@@ -82,8 +82,8 @@ export const clusterFields = {
   regionHash: { regionId: compared, compute: flag },
   storeHistory: { sinceMs: compared, maxHeatRegions: boundedByHandler, copyOf: compared },
   holdWrites: { holdMs: boundedByHandler },
-  readCut: { ...ofCut, page: compared },
-  takeCut: { ...ofCut, regionIds: ids },
+  readCut: { ...ofBackupSnapshot, page: compared },
+  takeCut: { ...ofBackupSnapshot, regionIds: ids },
   ofArchive: { context },
   startArchive: {
     context,

@@ -1,15 +1,15 @@
 import { flotillapb, type raft_serverpb } from '@flotilla/protocol';
-import type { CutPairs, RaftStoreHandle, StoreCut } from '@flotilla/raftstore';
+import type { BackupPairs, RaftStoreHandle, StoreBackupSnapshot } from '@flotilla/raftstore';
 import { RequestError } from '@flotilla/rpc';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import { toBackupLayout } from '@flotilla/transaction/store';
 
 /** The longest that one backup may have writes wait. */
 const maxHoldMs = 10_000;
-/** A cut that gets no request for this long is dropped: its reader has gone. */
+/** A snapshot that gets no request for this long is dropped: its reader has gone. */
 const idleTimeoutMs = 60_000;
-/** The most open cuts. Each keeps overwritten values in memory until they are read. */
-const maxCuts = 4;
+/** The most open snapshots. Each keeps overwritten values in memory until they are read. */
+const maxSnapshots = 4;
 /** Bytes of keys and values with which a page is full. */
 const pageBytes = 1024 * 1024;
 
@@ -19,43 +19,43 @@ const { Backups } = flotillapb;
 export interface BackupCalls {
   /** Answers a request of the method at `path`; `undefined` for a method of another service. */
   call(path: string, request: unknown): Promise<unknown> | undefined;
-  /** Forgets all cuts. */
+  /** Forgets all snapshots. */
   close(): void;
 }
 
 /** The calls over `store`. They reject with a `RequestError`. */
 export function createBackupCalls(store: RaftStoreHandle, runtime: Runtime): BackupCalls {
-  const cuts = new OpenCuts(store, runtime);
+  const snapshots = new OpenSnapshots(store, runtime);
   const handlers: { readonly [path: string]: (request: never) => Promise<unknown> } = {
-    [Backups.holdWrites.path]: async ({ holdMs }: flotillapb.HoldWritesRequest) => cuts.begin(holdMs),
+    [Backups.holdWrites.path]: async ({ holdMs }: flotillapb.HoldWritesRequest) => snapshots.begin(holdMs),
     [Backups.takeCut.path]: async ({ cutId, regionIds }: flotillapb.TakeCutRequest) => {
-      return { regionError: await cuts.find(cutId).cut.take(regionIds) };
+      return { regionError: await snapshots.find(cutId).snapshot.take(regionIds) };
     },
     [Backups.releaseWrites.path]: async ({ cutId }: flotillapb.ReleaseWritesRequest) => {
-      return { wereHeld: cuts.find(cutId).cut.releaseWrites() };
+      return { wereHeld: snapshots.find(cutId).snapshot.releaseWrites() };
     },
     [Backups.readCut.path]: async ({ cutId, page: number = 0 }: flotillapb.ReadCutRequest) => {
-      if (number > 0) return cuts.find(cutId).pageAt(number);
-      const page = await cuts.find(cutId).nextPage();
-      if (page.isLast) await cuts.end(cutId);
+      if (number > 0) return snapshots.find(cutId).pageAt(number);
+      const page = await snapshots.find(cutId).nextPage();
+      if (page.isLast) await snapshots.end(cutId);
       return page;
     },
     [Backups.endCut.path]: async ({ cutId }: flotillapb.EndCutRequest) => {
-      await cuts.end(cutId);
+      await snapshots.end(cutId);
       return {};
     },
   };
   return {
     call: (path, request) => handlers[path]?.(request as never),
-    close: () => cuts.close(),
+    close: () => snapshots.close(),
   };
 }
 
-/** The cuts of a store that are being taken or read. */
-class OpenCuts {
+/** The snapshots of a store that are being taken or read. */
+class OpenSnapshots {
   readonly #store: RaftStoreHandle;
   readonly #runtime: Runtime;
-  readonly #open = new Map<number, ServedCut>();
+  readonly #open = new Map<number, ServedSnapshot>();
 
   constructor(store: RaftStoreHandle, runtime: Runtime) {
     this.#store = store;
@@ -66,18 +66,18 @@ class OpenCuts {
     if (holdMs < 1 || holdMs > maxHoldMs) {
       throw new RequestError('invalidArgument', `hold_ms: ${holdMs} ms, from 1 to ${maxHoldMs} are allowed`);
     }
-    if (this.#open.size >= maxCuts) {
-      throw new RequestError('resourceExhausted', `${maxCuts} backups are being made already`);
+    if (this.#open.size >= maxSnapshots) {
+      throw new RequestError('resourceExhausted', `${maxSnapshots} backups are being made already`);
     }
     const cutId = this.#runtime.random.fork('cut').integer(1, 2 ** 48);
-    const cut = this.#store.beginCut?.(holdMs);
-    if (cut === undefined) throw new RequestError('unimplemented', 'this store does not support backups');
-    this.#open.set(cutId, new ServedCut(cut, this.#runtime, () => void this.end(cutId)));
-    return { cutId, regions: [...cut.regions], repeatsPages: true };
+    const snapshot = this.#store.beginBackupSnapshot?.(holdMs);
+    if (snapshot === undefined) throw new RequestError('unimplemented', 'this store does not support backups');
+    this.#open.set(cutId, new ServedSnapshot(snapshot, this.#runtime, () => void this.end(cutId)));
+    return { cutId, regions: [...snapshot.regions], repeatsPages: true };
   }
 
-  /** @throws {RequestError} with code `invalidArgument` when there is no such cut, or no longer. */
-  find(cutId: number): ServedCut {
+  /** @throws {RequestError} with code `invalidArgument` when there is no such snapshot, or no longer. */
+  find(cutId: number): ServedSnapshot {
     const found = this.#open.get(cutId);
     if (found === undefined) throw new RequestError('invalidArgument', 'cut_id: the store does not have this cut');
     found.touch();
@@ -85,9 +85,9 @@ class OpenCuts {
   }
 
   async end(cutId: number): Promise<void> {
-    const cut = this.#open.get(cutId);
+    const snapshot = this.#open.get(cutId);
     this.#open.delete(cutId);
-    await cut?.close();
+    await snapshot?.close();
   }
 
   close(): void {
@@ -95,22 +95,22 @@ class OpenCuts {
   }
 }
 
-/** A cut with its reader's place. */
-class ServedCut {
-  readonly cut: StoreCut;
+/** A snapshot with its reader's place. */
+class ServedSnapshot {
+  readonly snapshot: StoreBackupSnapshot;
   readonly #runtime: Runtime;
   readonly #onIdle: () => void;
-  readonly #pages: AsyncIterator<CutPairs>;
-  #ahead: CutPairs | undefined;
+  readonly #pages: AsyncIterator<BackupPairs>;
+  #ahead: BackupPairs | undefined;
   /** Kept for a reader that has not got the answer. */
   #latest: { readonly number: number; readonly page: Promise<flotillapb.CutPage> } | undefined;
   #timer: TimerHandle | undefined;
 
-  constructor(cut: StoreCut, runtime: Runtime, onIdle: () => void) {
-    this.cut = cut;
+  constructor(snapshot: StoreBackupSnapshot, runtime: Runtime, onIdle: () => void) {
+    this.snapshot = snapshot;
     this.#runtime = runtime;
     this.#onIdle = onIdle;
-    this.#pages = cut.read()[Symbol.asyncIterator]();
+    this.#pages = snapshot.read()[Symbol.asyncIterator]();
     this.touch();
   }
 
@@ -152,10 +152,10 @@ class ServedCut {
 
   async close(): Promise<void> {
     this.#timer?.cancel();
-    await this.cut.close();
+    await this.snapshot.close();
   }
 
-  async #read(): Promise<CutPairs | undefined> {
+  async #read(): Promise<BackupPairs | undefined> {
     const next = await this.#pages.next();
     return next.done === true ? undefined : toBackupLayout(next.value);
   }

@@ -1,4 +1,4 @@
-import { type CutPage, restoreMarkKey } from '@flotilla/client';
+import { type BackupPage, restoreMarkKey } from '@flotilla/client';
 import { TestCluster } from '@flotilla/test-harness';
 import { expect, test } from 'vitest';
 import { clientOf } from './text-client.ts';
@@ -11,7 +11,7 @@ async function start() {
   const db = clientOf(cluster, 'client');
   const { raw } = cluster.createClient('records', { keyPrefix: '' });
   const readCut = async () => {
-    const pages: CutPage[] = [];
+    const pages: BackupPage[] = [];
     for await (const page of (await raw.takeCut()).pages()) pages.push(page);
     return pages;
   };
@@ -28,7 +28,8 @@ async function start() {
     remove: (key: string) => cluster.run(db.transaction(async (tx) => tx.delete(key))),
     keys: () => cluster.run(readKeys()),
     backUp: () => cluster.run(readCut()),
-    restore: ({ columnFamily, pairs }: CutPage) => cluster.run(raw.putMany(pairs, { areRecords: true, columnFamily })),
+    restore: ({ columnFamily, pairs }: BackupPage) =>
+      cluster.run(raw.putMany(pairs, { areRecords: true, columnFamily })),
     [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
   };
 }

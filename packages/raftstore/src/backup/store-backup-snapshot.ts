@@ -9,23 +9,23 @@ import { notLeader, regionNotFound, staleCommand } from '../region-error.ts';
 import type { WriteGate, WriteHold } from './write-gate.ts';
 
 /** Pairs of one column family, in key order within a range. */
-export interface CutPairs {
+export interface BackupPairs {
   readonly family: StoredFamily;
   readonly pairs: readonly KeyValue[];
 }
 
 /**
- * One store's part of a cut through the whole cluster: everything in it as of one moment, though no clock is shared and keys without
+ * One store's part of a consistent snapshot of the whole cluster: everything in it as of one moment, though no clock is shared and keys without
  * transactions have no versions.
  *
  * First every store has clients' writes wait; then each brings its regions up to date and keeps them; then writes go on. So whatever a
- * client had been told of, or had read, before it sent a write that is in the cut, is in the cut too: the write was sent before the
+ * client had been told of, or had read, before it sent a write that is in the snapshot, is in the snapshot too: the write was sent before the
  * last store began to hold writes, and all regions were brought up to date after that.
  *
  * A store that holds nothing up may still lead a region meanwhile. Hence each region must have been led by the same store, in the same
  * term, from the first step to the second: then nobody else has committed anything in it.
  */
-export interface StoreCut {
+export interface StoreBackupSnapshot {
   /** The regions that this store led when writes began to wait. */
   readonly regions: readonly flotillapb.RegionStatus[];
   /** Takes a snapshot of the regions; resolves with the error if one of them fails its check. Called once. */
@@ -33,12 +33,12 @@ export interface StoreCut {
   /** Releases the held writes. Returns whether they were held without interruption. */
   releaseWrites(): boolean;
   /** Reads the pairs that were kept, once: the store forgets what has been read. */
-  read(): AsyncIterable<CutPairs>;
+  read(): AsyncIterable<BackupPairs>;
   close(): Promise<void>;
 }
 
-/** The services of the store that a cut uses. */
-export interface StoreCutOptions {
+/** The services of the store that a snapshot uses. */
+export interface StoreBackupSnapshotOptions {
   readonly peers: ReadonlyMap<number, Replica>;
   readonly kinds: MachineKinds;
   readonly kvEngine: Engine;
@@ -57,27 +57,27 @@ const maxReadsAtOnce = 256;
 const maxRanges = 16;
 const pairsPerRead = 1024;
 
-/** Has writes wait, and begins a cut. */
-export function beginStoreCut(options: StoreCutOptions): StoreCut {
-  return new OpenStoreCut(options);
+/** Has writes wait, and begins a snapshot. */
+export function beginStoreBackupSnapshot(options: StoreBackupSnapshotOptions): StoreBackupSnapshot {
+  return new OpenStoreBackupSnapshot(options);
 }
 
 interface KeptRange {
   readonly family: StoredFamily;
   readonly pages: AsyncIterator<KeyValue[]>;
-  /** Asked for when the cut was taken, which is the moment that all pages show. */
+  /** Asked for when the snapshot was taken, which is the moment that all pages show. */
   readonly first: Promise<IteratorResult<KeyValue[]>>;
 }
 
-class OpenStoreCut implements StoreCut {
+class OpenStoreBackupSnapshot implements StoreBackupSnapshot {
   readonly regions: readonly flotillapb.RegionStatus[];
-  readonly #options: StoreCutOptions;
+  readonly #options: StoreBackupSnapshotOptions;
   readonly #hold: WriteHold;
   readonly #taken = new RegionTree<{ readonly region: metapb.Region }>();
   #isWhole = true;
   #kept: KeptRange[] = [];
 
-  constructor(options: StoreCutOptions) {
+  constructor(options: StoreBackupSnapshotOptions) {
     this.#options = options;
     this.#hold = options.gate.hold(options.holdMs);
     this.regions = [...options.peers.values()].filter(isLeading).map(regionStatusOf);
@@ -107,7 +107,7 @@ class OpenStoreCut implements StoreCut {
     return this.#hold.release();
   }
 
-  async *read(): AsyncGenerator<CutPairs> {
+  async *read(): AsyncGenerator<BackupPairs> {
     for (let range = this.#kept[0]; range !== undefined; range = this.#kept[0]) {
       const { family, first, pages } = range;
       for (let page = await first; page.done !== true; page = await pages.next()) {

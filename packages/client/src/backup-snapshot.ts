@@ -2,10 +2,10 @@ import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
 import { compareKeys, epochOf, RegionTree } from '@flotilla/region';
 import { backoffMs, poll, retryPolicies } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
+import { type BackupSnapshot, endPart, OpenBackupSnapshot, type Part } from './backup-snapshot-reader.ts';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
 import { refusedError } from './call-failure.ts';
 import { RejectedError, UnavailableError } from './client-error.ts';
-import { type ClusterCut, endPart, OpenClusterCut, type Part } from './cut-reader.ts';
 import type { StoreCallParts } from './store-channels.ts';
 
 interface LedRegion {
@@ -20,19 +20,19 @@ const holds = { backoffInitialMs: 1_000, backoffMaxMs: maxHoldMs };
 const { Backups } = flotillapb;
 
 /**
- * Takes a cut through all regions, for which writes wait a moment; see `StoreCut` of the raftstore for why it is
+ * Takes a consistent snapshot of all regions, for which writes wait a moment; see `StoreBackupSnapshot` of the raftstore for why it is
  * consistent. Tries again while regions have no leader or change hands.
  *
  * @throws {ClientError} with code `unavailable`, `rejected` where a store's version knows no backups, `cancelled` or
  * `deadlineExceeded`.
  */
-export async function takeClusterCut(parts: StoreCallParts, options: CallOptions): Promise<ClusterCut> {
+export async function takeBackupSnapshot(parts: StoreCallParts, options: CallOptions): Promise<BackupSnapshot> {
   using deadline = new CallDeadline(parts, options);
-  const taker = new CutTaker(parts, deadline.signal);
+  const taker = new SnapshotTaker(parts, deadline.signal);
   let reason = 'nothing was tried';
   try {
     deadline.signal.throwIfAborted();
-    return await poll<ClusterCut>(
+    return await poll<BackupSnapshot>(
       parts.runtime,
       { policy: retryPolicies.call, signal: deadline.signal },
       async (attempt) => {
@@ -51,7 +51,7 @@ export async function takeClusterCut(parts: StoreCallParts, options: CallOptions
   throw new UnavailableError(`no consistent cut could be taken: ${reason}`, { cause: deadline.ended });
 }
 
-class CutTaker {
+class SnapshotTaker {
   readonly #parts: StoreCallParts;
   readonly #signal: AbortSignal;
 
@@ -60,8 +60,8 @@ class CutTaker {
     this.#signal = signal;
   }
 
-  /** The cut, or why there is none yet. */
-  async attempt(holdMs: number): Promise<ClusterCut | string> {
+  /** The snapshot, or why there is none yet. */
+  async attempt(holdMs: number): Promise<BackupSnapshot | string> {
     // Whoever does not answer now is not waited for while writes are held.
     const storeIds = await this.#present();
     const held = await Promise.all(storeIds.map((storeId) => this.#hold(storeId, holdMs)));
@@ -75,7 +75,7 @@ class CutTaker {
       if (released.includes(false)) return 'it took too long';
       isTaken = true;
       const approximateBytes = [...led.entries()].reduce((sum, { bytes }) => sum + bytes, 0);
-      return new OpenClusterCut(this.#parts, begun, approximateBytes);
+      return new OpenBackupSnapshot(this.#parts, begun, approximateBytes);
     } finally {
       if (!isTaken) await Promise.all(begun.map((part) => endPart(this.#parts, part)));
     }

@@ -1,22 +1,22 @@
 // Where a split halves a region's load, judged by a sample of its requests.
 //
-// A cut at a key has the requests before the key on its left, and those from the key on at its right. A request with keys on both sides is
-// parted, and counts half for each. A cut is of use only if
+// A split at a key has the requests before the key on its left, and those from the key on at its right. A request with keys on both sides is
+// parted, and counts half for each. A split is of use only if
 //   - each side has a fair share of the load, which fails for one hot key;
 //   - each side had a share throughout the sampled time, which fails for ascending keys;
 //   - few parted requests have keys that come up again and again. Such transactions contend, and two phases would make each hold its locks longer;
-//   - the commits that cross the cut add little beside what the cut can move elsewhere (`split-price.ts`).
+//   - the commits that cross the split add little beside what the split can move elsewhere (`split-price.ts`).
 import type { schedulerpb } from '@flotilla/protocol';
 import { compareKeys, isStrictlyWithin, type KeyRange, keyText, mayBeBound } from '@flotilla/region';
 import { addedCostAt, noPrice, type SplitPrice } from './split-price.ts';
 
 /** Why no split spreads a region's load. */
-export type CutObstacle = 'oneKey' | 'movingKeys' | 'keysUsedTogether' | 'crossingCommits';
+export type LoadSplitObstacle = 'oneKey' | 'movingKeys' | 'keysUsedTogether' | 'crossingCommits';
 
 /** The key at which to split, or the obstacle with the key in the middle of the load. */
-export type LoadCut =
-  | { readonly type: 'cut'; readonly key: Uint8Array; readonly leftShare: number }
-  | { readonly type: CutObstacle; readonly key: Uint8Array };
+export type LoadSplit =
+  | { readonly type: 'split'; readonly key: Uint8Array; readonly leftShare: number }
+  | { readonly type: LoadSplitObstacle; readonly key: Uint8Array };
 
 /** Fewer samples tell too little. */
 const leastSamples = 48;
@@ -24,7 +24,7 @@ const leastSamples = 48;
 const leastShare = 0.2;
 const leastShareOfPeriod = 0.08;
 const periods = 3;
-/** The contended requests that a cut may part, as a share of its lighter side. */
+/** The contended requests that a split may part, as a share of its lighter side. */
 const mostContended = 0.25;
 
 /** One end of a sampled request. */
@@ -38,12 +38,12 @@ interface End {
   readonly isContended: boolean;
 }
 
-/** Finds the best cut by samples in the order of time; `undefined` if they are too few. */
-export function findCut(
+/** Finds the best split key by samples in the order of time; `undefined` if they are too few. */
+export function findSplitKey(
   samples: readonly schedulerpb.KeySample[],
   range: KeyRange,
   price: SplitPrice = noPrice,
-): LoadCut | undefined {
+): LoadSplit | undefined {
   if (samples.length < leastSamples) return undefined;
   const ends = endsOf(samples).sort((left, right) => compareKeys(left.key, right.key));
   const totals = Array.from({ length: periods }, () => 0);
@@ -55,8 +55,8 @@ export function findCut(
   let parted = 0;
   let contended = 0;
   let middle = (ends[0] as End).key;
-  let obstacle: CutObstacle = 'oneKey';
-  let best: { readonly cut: LoadCut; readonly score: number } | undefined;
+  let obstacle: LoadSplitObstacle = 'oneKey';
+  let best: { readonly split: LoadSplit; readonly score: number } | undefined;
   for (const [at, { cost, isContended, key, opens, period }] of ends.entries()) {
     const lighter = Math.min(left, total - left);
     const isNewKey = at > 0 && compareKeys((ends[at - 1] as End).key, key) < 0;
@@ -68,7 +68,7 @@ export function findCut(
       else if (added > price.affordableShare * lighter)
         obstacle = obstacle === 'keysUsedTogether' ? obstacle : 'crossingCommits';
       else if (best === undefined || score > best.score) {
-        best = { cut: { type: 'cut', key, leftShare: left / total }, score };
+        best = { split: { type: 'split', key, leftShare: left / total }, score };
       }
     }
     if (2 * left <= total) middle = key;
@@ -77,7 +77,7 @@ export function findCut(
     parted += 2 * cost * opens;
     if (isContended) contended += 2 * cost * opens;
   }
-  return best?.cut ?? { type: obstacle, key: middle };
+  return best?.split ?? { type: obstacle, key: middle };
 }
 
 function isLasting(lefts: readonly number[], totals: readonly number[]): boolean {

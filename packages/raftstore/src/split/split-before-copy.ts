@@ -1,5 +1,5 @@
 // A snapshot needs spare disk on both sides, and memory for what is overwritten meanwhile, in proportion to its region. So a grown region
-// is cut before it is copied: for a follower that the log no longer reaches, for a replica that is rebuilt, and for a new member.
+// is split before it is copied: for a follower that the log no longer reaches, for a replica that is rebuilt, and for a new member.
 //
 // Invariant: no copy waits for good. A split needs the scheduler and a quorum, and the replica that waits may be needed for either.
 import { metapb } from '@flotilla/protocol';
@@ -7,15 +7,15 @@ import type { Replica } from '../peer/replica.ts';
 import type { SplitCheckResult } from '../split-check-worker/message.ts';
 import { isNeverSplit, measure } from './region-measurement.ts';
 
-/** Whether a copy of the region has to wait for a cut, which this call begins if need be. The caller asks again. */
-export function awaitsCut(peer: Replica): boolean {
+/** Whether a copy of the region has to wait for a split, which this call begins if need be. The caller asks again. */
+export function awaitsSplit(peer: Replica): boolean {
   const { context, sizeEstimate } = peer;
   const { growth } = sizeEstimate;
   if (growth === undefined || !peer.isLeader || !sizeEstimate.mayHaveGrown) return false;
   if (isNeverSplit(peer) || !canCommit(peer)) return false;
   const verdict = growth.verdictOnCopy(context.runtime.clock.monotonicMs());
   if (verdict !== undefined) return verdict === 'wait';
-  growth.isAwaited = sizeEstimate.isUnderWay || measure(peer, 'cut');
+  growth.isAwaited = sizeEstimate.isUnderWay || measure(peer, 'split');
   return growth.isAwaited;
 }
 

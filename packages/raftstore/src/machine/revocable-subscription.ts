@@ -1,14 +1,14 @@
 import type { MachineSubscription } from './region-machine.ts';
 
 /** A subscription that the store, not only the machine, can end, so that the subscriber knows to continue at another replica. */
-export class CutSubscription implements MachineSubscription {
+export class RevocableSubscription implements MachineSubscription {
   readonly #inner: MachineSubscription;
   readonly #onClose: () => void;
   #isCutOff = false;
   #isOver = false;
   #cut: (() => void) | undefined;
 
-  constructor(inner: MachineSubscription, onClose: (self: CutSubscription) => void) {
+  constructor(inner: MachineSubscription, onClose: (self: RevocableSubscription) => void) {
     this.#inner = inner;
     this.#onClose = () => onClose(this);
   }

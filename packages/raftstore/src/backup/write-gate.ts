@@ -10,7 +10,7 @@ export interface WriteHold {
 }
 
 /**
- * Holds back write commands while a cut through the cluster is taken. Commands of the store itself pass, because none
+ * Holds back write commands while a consistent snapshot of the cluster is taken. Commands of the store itself pass, because none
  * of them depends on what was read in another region.
  */
 export class WriteGate {

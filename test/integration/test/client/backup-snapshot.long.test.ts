@@ -1,4 +1,4 @@
-import { type ClusterCut, createRawClient, type RawClient, type StoreChannels } from '@flotilla/client';
+import { type BackupSnapshot, createRawClient, type RawClient, type StoreChannels } from '@flotilla/client';
 import { flotillapb } from '@flotilla/protocol';
 import { type SimulatedClient, TestCluster, type TestNode } from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
@@ -30,9 +30,9 @@ async function writeInTurn(client: SimulatedClient, rounds: Rounds, isOver: () =
   }
 }
 
-async function contentOf(cut: ClusterCut): Promise<Map<string, number>> {
+async function contentOf(snapshot: BackupSnapshot): Promise<Map<string, number>> {
   const found = new Map<string, number>();
-  for await (const { pairs } of cut.pages()) {
+  for await (const { pairs } of snapshot.pages()) {
     for (const { key, value } of pairs) {
       expect(found.has(Buffer.from(key).toString())).toBe(false);
       found.set(Buffer.from(key).toString(), Number(Buffer.from(value).toString()));
@@ -41,7 +41,7 @@ async function contentOf(cut: ClusterCut): Promise<Map<string, number>> {
   return found;
 }
 
-describe('a cut through the cluster', () => {
+describe('a consistent snapshot of the cluster', () => {
   for (const seed of [1, 2, 3]) {
     it(`has no write without those that were acknowledged before it was sent, from seed ${seed}`, async () => {
       await using cluster = await TestCluster.start(3, { seed, syncMs: { min: 0, max: 5 } });
@@ -57,14 +57,14 @@ describe('a cut through the cluster', () => {
       );
       const random = cluster.world.random.fork('blows');
       let whole = 0;
-      for (let cuts = 0; cuts < 10; cuts += 1) {
+      for (let snapshots = 0; snapshots < 10; snapshots += 1) {
         const before = writers.map(({ done }) => done);
         const mend = strike(cluster, random.integer(0, 3), random.integer(0, 2));
-        const cut = await cluster.run(taker.takeCut(), 200_000);
+        const snapshot = await cluster.run(taker.takeCut(), 200_000);
         const after = writers.map(({ begun }) => begun);
         await cluster.world.advance(random.integer(0, 500));
-        const found = await cluster.run(contentOf(cut), 60_000).catch(() => undefined);
-        await cluster.run(cut.close(), 60_000);
+        const found = await cluster.run(contentOf(snapshot), 60_000).catch(() => undefined);
+        await cluster.run(snapshot.close(), 60_000);
         await mend();
         // A store that crashed has taken its part with it.
         if (found === undefined) continue;
@@ -84,7 +84,7 @@ describe('a cut through the cluster', () => {
   }
 });
 
-describe('the reader of a cut', () => {
+describe('the reader of a snapshot', () => {
   const all = 'a'.repeat(8) + 'b'.repeat(8) + 'c'.repeat(8);
 
   /** Reads 4 MB of each of three stores, and pauses after the first page. Gives the first letters of the keys. */
@@ -97,10 +97,10 @@ describe('the reader of a cut', () => {
     }
     spreadLeaders(cluster, 0);
     await cluster.world.advance(1_000);
-    const cut = await cluster.run(createTaker(cluster, meddle).takeCut(), 200_000);
+    const snapshot = await cluster.run(createTaker(cluster, meddle).takeCut(), 200_000);
     const read = async (): Promise<string> => {
       let letters = '';
-      for await (const { pairs } of cut.pages()) {
+      for await (const { pairs } of snapshot.pages()) {
         await cluster.clock.timers.sleep(letters === '' ? pauseMs : 500);
         letters += pairs.map(({ key }) => Buffer.from(key).toString()[0]).join('');
       }
@@ -164,7 +164,7 @@ function createTaker(cluster: TestCluster, meddle?: Meddle): RawClient {
   return createRawClient({ channels, runtime, schedulerClient, config });
 }
 
-/** What happens while the cut is taken: nothing, changes of leaders, a crash, a store that stands still. Returns what mends it. */
+/** What happens while the snapshot is taken: nothing, changes of leaders, a crash, a store that stands still. Returns what mends it. */
 function strike(cluster: TestCluster, kind: number, position: number): () => Promise<unknown> {
   const node = cluster.nodes[position] as TestNode;
   if (kind === 1) spreadLeaders(cluster, position);
@@ -179,7 +179,7 @@ function strike(cluster: TestCluster, kind: number, position: number): () => Pro
   return async () => {};
 }
 
-/** Gives neighbours different leaders, so that each cut has parts of several stores. */
+/** Gives neighbours different leaders, so that each snapshot has parts of several stores. */
 function spreadLeaders(cluster: TestCluster, shift: number): void {
   for (const [position, { region }] of cluster.scheduler.regions().entries()) {
     const { storeId } = cluster.nodes[(position + shift) % cluster.nodes.length] as TestNode;

@@ -5,34 +5,34 @@ import { CancelledError, UnavailableError } from './client-error.ts';
 import type { AttemptFailure, StoreCallParts } from './store-channels.ts';
 
 /** Pairs of one column family, with their keys as the cluster has them. */
-export interface CutPage {
+export interface BackupPage {
   readonly columnFamily: string;
   readonly pairs: readonly raft_serverpb.KeyValue[];
 }
 
 /** Everything that a cluster held at one moment: raw keys, transactions, state machines. */
-export interface ClusterCut {
+export interface BackupSnapshot {
   /** Bytes of all keys and values, roughly. */
   readonly approximateBytes: number;
   /**
-   * Reads all pairs of the cut, once, in no order. The stores keep what is overwritten until it has been
-   * read, and give the cut up when the reader pauses for more than ten minutes.
+   * Reads all pairs of the snapshot, once, in no order. The stores keep what is overwritten until it has been
+   * read, and give the snapshot up when the reader pauses for more than ten minutes.
    *
    * @throws {ClientError} with code `unavailable` when a store has lost its part, or has been silent for a minute.
    */
-  pages(): AsyncIterable<CutPage>;
+  pages(): AsyncIterable<BackupPage>;
   /** Has the stores forget what was not read. A reader that waits for a page gets the code `cancelled`. */
   close(): Promise<void>;
 }
 
-/** A store's part of the cut. */
+/** A store's part of the snapshot. */
 export interface Part extends Readonly<flotillapb.HoldWritesResponse> {
   readonly storeId: number;
 }
 
-/** A store drops a cut after a minute without a request. */
+/** A store drops a snapshot after a minute without a request. */
 const keepAliveMs = 15_000;
-/** A reader that takes no page for this long loses the cut, because the stores keep all that is overwritten meanwhile. */
+/** A reader that takes no page for this long loses the snapshot, because the stores keep all that is overwritten meanwhile. */
 const maxReaderPauseMs = 600_000;
 /** A page is asked for again for this long, since a store that was silent for less than a minute still has its part. */
 const storePatienceMs = 60_000;
@@ -44,8 +44,8 @@ interface PartPage {
   readonly page: flotillapb.CutPage;
 }
 
-/** Reads the parts of a cut that was taken. */
-export class OpenClusterCut implements ClusterCut {
+/** Reads the parts of a snapshot that was taken. */
+export class OpenBackupSnapshot implements BackupSnapshot {
   readonly approximateBytes: number;
   readonly #options: StoreCallParts;
   /** The parts that have not been read to their end. */
@@ -66,7 +66,7 @@ export class OpenClusterCut implements ClusterCut {
     this.#keepAlive.keepAlive?.(false);
   }
 
-  async *pages(): AsyncGenerator<CutPage> {
+  async *pages(): AsyncGenerator<BackupPage> {
     // The stores take turns in the order of their answers. `Promise.race` would keep all pages in memory for as long as one store is silent.
     const arrived: Promise<PartPage>[] = [];
     let wake = (): void => {};
@@ -149,7 +149,7 @@ export class OpenClusterCut implements ClusterCut {
   }
 }
 
-/** Best effort: a store forgets a cut that nobody reads. */
+/** Best effort: a store forgets a snapshot that nobody reads. */
 export async function endPart({ channels, config }: StoreCallParts, { cutId, storeId }: Part): Promise<void> {
   const { signal } = new AbortController();
   await channels.attempt(storeId, Backups.endCut, { cutId }, signal, config.attemptTimeoutMs);
