@@ -5,8 +5,6 @@ import type { Mailbox } from './mailbox.ts';
 export interface ActorHandler<Message> {
   /** Handles the messages in order; the next batch waits for the promise, when one is returned. */
   handleBatch(batch: readonly Message[]): void | Promise<void>;
-  /** @deprecated Is not called: every batch waits for a turn of the event loop. */
-  isUrgent?(message: Message): boolean;
 }
 
 /** Why an actor ended although nobody stopped it. */

@@ -73,7 +73,6 @@ export type { BatchOptions, RawCallOptions } from './raw-options.ts';
 export type { ScanOptions } from './raw-scan.ts';
 export { firstChoice } from './region-cache.ts';
 export type { RegionHashReport } from './region-hash.ts';
-export type { WholeRawClient } from './released.ts';
 export type { Pair, ScanRange } from './scan-range.ts';
 export type { AttemptOutcome, OpenCommands, StoreChannels, StoreStream, StreamEvent } from './store-channels.ts';
 export { askStores, type StoreReport } from './store-report.ts';

@@ -23,8 +23,6 @@ import { writeMany } from './write-many.ts';
 /** The dependencies of a client. */
 export interface RawClientOptions extends ClusterReach {
   readonly config?: Partial<RawClientConfig>;
-  /** @deprecated Has no effect: every connection begins with frames. */
-  readonly beginsOverFrames?: boolean | undefined;
 }
 
 /**

@@ -28,13 +28,7 @@ import { during } from './observe/call-record.ts';
 import { type CachedRegion, firstChoice } from './region-cache.ts';
 import type { RegionDirectory } from './region-directory.ts';
 import { describeRefusal, learnFromRefusal } from './region-refusal.ts';
-import {
-  type RegionAnswer,
-  type RegionCallOptions,
-  type RegionRequest,
-  type RegionResponse,
-  reportUnknownOutcome,
-} from './region-request.ts';
+import type { RegionAnswer, RegionCallOptions, RegionRequest, RegionResponse } from './region-request.ts';
 import { ReplicaChoice } from './replica-choice.ts';
 import { pauseAfterOverload, pauseBeforeRetry } from './retry-pause.ts';
 import type { AttemptOutcome, StoreChannels } from './store-channels.ts';
@@ -142,15 +136,6 @@ export class RegionCaller {
     options?: RegionCallOptions,
   ): Promise<RegionAnswer<Response>> {
     return this.callFor(answerOf, request, options);
-  }
-
-  /** @deprecated Use `admitAndCall`, or `admission` itself. */
-  admit<Result>(
-    weight: number,
-    options: RegionCallOptions | undefined,
-    work: (options: RegionCallOptions | undefined) => Promise<Result>,
-  ): Promise<Result> {
-    return this.admission.run(weight, options, admissionErrors, ({ sinceMs }) => work(since(sinceMs, options)));
   }
 
   /** As `callFor`, for a request that is a whole call of the program, and so first waits for admission. */
@@ -387,7 +372,7 @@ export class RegionCaller {
             ),
         );
       case 'broken':
-        reportUnknownOutcome(request);
+        request.onUnknownOutcome?.();
         if (!request.isWrite && isTooLarge(outcome.cause)) {
           // It would be as large from any other replica.
           const text = `${request.name}: ${(outcome.cause as Error).message}`;
@@ -449,7 +434,7 @@ export class RegionCaller {
           error: new InvalidArgumentError(`${text}: ${regionError.message}`, { cause: refusal }),
         };
       case 'unknown':
-        reportUnknownOutcome(request);
+        request.onUnknownOutcome?.();
         return laterInDoubt(request.isWrite ? new OutcomeUnknownError(text, { cause: refusal }) : refusal);
     }
   }

@@ -23,8 +23,6 @@ export interface RegionRequest<Request, Response> {
   readonly isWrite: boolean;
   /** Called for each attempt whose outcome is unknown. The attempt may have taken effect, or may yet. */
   readonly onUnknownOutcome?: (() => void) | undefined;
-  /** @deprecated The former name of `onUnknownOutcome`. */
-  readonly onDoubt?: (() => void) | undefined;
   readonly method: MethodDefinition<Request, Response>;
   /** The work that the request is, as `weightOf` counts it; 1 unless given. */
   readonly weight?: number | undefined;
@@ -42,9 +40,4 @@ export interface RegionRequest<Request, Response> {
 export interface RegionAnswer<Response> {
   readonly response: Response;
   readonly region: metapb.Region;
-}
-
-/** Tells the request's sender that an attempt may have taken effect. */
-export function reportUnknownOutcome(request: Pick<RegionRequest<never, never>, 'onUnknownOutcome' | 'onDoubt'>): void {
-  (request.onUnknownOutcome ?? request.onDoubt)?.();
 }

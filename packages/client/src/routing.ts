@@ -26,8 +26,6 @@ export interface ClusterReach {
   readonly localStore?: LocalStore | undefined;
   /** How stores are reached: over the network unless given. Closed with the client. */
   readonly channels?: StoreChannels | undefined;
-  /** @deprecated Has no effect: every connection begins with frames. */
-  readonly prefersFrames?: boolean | 'atFirst' | undefined;
   /** Routes that are shared with other clients; they stand for `localStore` and `channels`. The caller closes them. */
   readonly routes?: Routes | undefined;
   /** Hears of each call that has to wait for the client's earlier calls. */

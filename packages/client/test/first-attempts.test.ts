@@ -54,8 +54,7 @@ function call(
     isWrite,
     method: tinykvpb.TinyKv.rawGet,
     build: (context: kvrpcpb.Context) => kvrpcpb.RawGetRequest.create({ context }),
-    // The name of the releases.
-    onDoubt: () => events.push('unknown'),
+    onUnknownOutcome: () => events.push('unknown'),
   };
   let end: string | undefined;
   let message: string | undefined;

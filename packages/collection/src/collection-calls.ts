@@ -8,7 +8,7 @@ import type { AddOptions } from './entries/new-key.ts';
 import type { Page, PageOptions } from './entries/pager.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import type { DeclaredBy, EnsureCall, IfNamed, IndexDeclarations } from './indexes/declared-indexes.ts';
-import type { ClearableIndexes, IndexCalls, QueryableIndexes } from './indexes/index-calls.ts';
+import type { IndexCalls } from './indexes/index-calls.ts';
 import type { PatchCall } from './patches/patch-calls.ts';
 import type { RewriteOptions, RewriteResult } from './rewrite.ts';
 import type { AggregateCall, WhereOption } from './rows/where-calls.ts';
@@ -20,12 +20,8 @@ import type { Change, ChangeWithPrevious, WatchOptions } from './watch/watch-cal
 type Options<More = object> = More & CollectionCallOptions;
 type Reading<More = object> = More & ReadOptions;
 
-/**
- * A named set of keys. Calls reject with a `TransactionError`; only after the code `outcomeUnknown` may a failed write have been applied.
- * `Input` is what a write takes, which differs from `Value` where a schema has defaults or transforms. These are the calls that programs may
- * implement; `Database.Collection` has all.
- */
-export interface Collection<Value = unknown, Key = string, Input = Value> {
+/** The calls of a collection on its entries, from which `tx.in` infers the types of keys and values. */
+export interface CollectionBase<Value = unknown, Key = string, Input = Value> {
   readonly name: string;
   get(key: Key, options?: Reading): Promise<Value | undefined>;
   has(key: Key, options?: Reading): Promise<boolean>;
@@ -131,23 +127,7 @@ export interface KeylessWrites<Value, Key, Input> {
 }
 
 /**
- * A collection with the calls of indexes, which programs may implement; `Database.Collection` has all calls. The order of the parts matters:
- * `tx.in` infers the type of the keys from the last `scan`.
- */
-export type IndexedCollection<Value = unknown, Key = string, Input = Value> = PreviousWatch<Value, Key> &
-  PartialTupleCalls<Value, Key> &
-  Collection<Value, Key, Input> &
-  InputUpdate<Value, Key, Input> &
-  PageCall<Value, Key> &
-  KeylessWrites<Value, Key, Input> &
-  IndexCalls<Value, Key>;
-
-/** An `IndexedCollection` whose indexes have `clear`. `Database.Collection` has all calls. */
-export type ClearableCollection<Value = unknown, Key = string, Input = Value> = ClearableIndexes<Value, Key> &
-  IndexedCollection<Value, Key, Input>;
-
-/**
- * The calls with `where`. They are overloads of their own, so that the released ones stay independent of the type of the values: programs call
+ * The calls with `where`. They are overloads of their own, so that the others stay independent of the type of the values: programs call
  * `count` on a union of collections, and pass a collection as one of a wider type.
  */
 export interface WhereCalls<Value, Key> {
@@ -169,25 +149,29 @@ export interface WhereCalls<Value, Key> {
   ): Promise<number>;
 }
 
-/** A collection with all calls, which programs know as `Database.Collection`. A new call belongs here, and gets no new name of a type. */
-export type QueryableCollection<Value = unknown, Key = string, Input = Value> = QueryableIndexes<Value, Key> &
-  WhereCalls<Value, Key> &
+/**
+ * A named set of keys. Calls reject with a `TransactionError`; only after the code `outcomeUnknown` may a failed write have been applied.
+ * `Input` is what a write takes, which differs from `Value` where a schema has defaults or transforms.
+ */
+// The order of the parts matters: `tx.in` infers the type of the keys from the last `scan`.
+export type Collection<Value = unknown, Key = string, Input = Value> = WhereCalls<Value, Key> &
   PatchCall<Value, Key> &
   EnsureCall &
   AggregateCall<Value, Key, KeyRange<Bound<Key>>, ReadOptions> &
-  ClearableCollection<Value, Key, Input>;
+  PreviousWatch<Value, Key> &
+  PartialTupleCalls<Value, Key> &
+  CollectionBase<Value, Key, Input> &
+  InputUpdate<Value, Key, Input> &
+  PageCall<Value, Key> &
+  KeylessWrites<Value, Key, Input> &
+  IndexCalls<Value, Key>;
 
 /** A collection whose `by` takes only the declared indexes, if the compiler knows their names. */
 export type DeclaredCollection<Value, Key, Input, Indexes> = IfNamed<
   Indexes,
-  Omit<QueryableCollection<Value, Key, Input>, 'by'> & DeclaredBy<Value, Key, Indexes>,
-  QueryableCollection<Value, Key, Input>
+  Omit<Collection<Value, Key, Input>, 'by'> & DeclaredBy<Value, Key, Indexes>,
+  Collection<Value, Key, Input>
 >;
-
-/** What a factory makes. The collections of a factory that a program supplies need neither `aggregate` nor `clear` in their indexes. */
-type Made<HasClear, Value, Key = string, Input = Value> = HasClear extends true
-  ? QueryableCollection<Value, Key, Input>
-  : IndexedCollection<Value, Key, Input>;
 
 interface KeyTypes {
   readonly text: string;
@@ -197,27 +181,6 @@ interface KeyTypes {
 
 /** The kinds of values whose type the program chooses. The schemas of zod have the methods of a codec, and are none. */
 export type Values<Value> = 'json' | 'structured' | (ValueCodec<Value> & { readonly '~standard'?: never });
-
-/** What the adapters need of `db.collection`, and what a program may implement in its place. */
-export interface CollectionFactory {
-  <Value = unknown>(name: string, options?: { readonly values?: 'json'; readonly keys?: 'text' }): Collection<Value>;
-  <Value = unknown, Key extends TupleKey = TupleKey>(
-    name: string,
-    options: { readonly values?: 'json'; readonly keys: 'tuple' },
-  ): Collection<Value, Key>;
-  <Value = unknown>(
-    name: string,
-    options: { readonly values?: 'json'; readonly keys: 'bytes' },
-  ): Collection<Value, Uint8Array>;
-  <Values extends 'text' | 'bytes', Keys extends keyof KeyTypes = 'text'>(
-    name: string,
-    options: { readonly values: Values; readonly keys?: Keys },
-  ): Collection<KeyTypes[Values], KeyTypes[Keys]>;
-  <Value, Keys extends keyof KeyTypes = 'text'>(
-    name: string,
-    options: { readonly values: ValueSchema<Value>; readonly keys?: Keys },
-  ): Collection<Value, KeyTypes[Keys]>;
-}
 
 interface PatchOption {
   /** Lets leaders apply patches although the collection has a schema, which then checks no patch. */
@@ -283,26 +246,26 @@ interface DeclaringOverloads {
 }
 
 /** The overloads without `indexes` that the compiler tries first. */
-export interface FirstOverloads<HasClear = true> {
-  <Value = unknown>(name: string, options?: PlainOptions<Value> & { readonly keys?: 'text' }): Made<HasClear, Value>;
+interface FirstOverloads {
+  <Value = unknown>(name: string, options?: PlainOptions<Value> & { readonly keys?: 'text' }): Collection<Value>;
   <Value = unknown, Key extends TupleKey = TupleKey>(
     name: string,
     options: PlainOptions<Value> & { readonly keys: 'tuple' },
-  ): Made<HasClear, Value, Key>;
+  ): Collection<Value, Key>;
   <Value = unknown>(
     name: string,
     options: PlainOptions<Value> & { readonly keys: 'bytes' },
-  ): Made<HasClear, Value, Uint8Array>;
+  ): Collection<Value, Uint8Array>;
   <Values extends 'text' | 'bytes', Keys extends keyof KeyTypes = 'text'>(
     name: string,
     options: { readonly values: Values; readonly keys?: Keys },
-  ): Made<HasClear, KeyTypes[Values], KeyTypes[Keys]>;
+  ): Collection<KeyTypes[Values], KeyTypes[Keys]>;
   <Value, Keys extends keyof KeyTypes = 'text', Input = Value, UpdateInput = Value>(
     name: string,
     options: SchemaOptions<Value, Keys, Input> & {
       readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
     },
-  ): Made<HasClear, Value, KeyTypes[Keys], Input> & InputUpdate<Value, KeyTypes[Keys], UpdateInput>;
+  ): Collection<Value, KeyTypes[Keys], Input> & InputUpdate<Value, KeyTypes[Keys], UpdateInput>;
 }
 
 interface TupleSchemaOverloads {
@@ -312,25 +275,21 @@ interface TupleSchemaOverloads {
       readonly keys: 'tuple';
       readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
     },
-  ): QueryableCollection<Value, Key, Input> & InputUpdate<Value, Key, UpdateInput>;
+  ): Collection<Value, Key, Input> & InputUpdate<Value, Key, UpdateInput>;
   <Value, Key extends TupleKey, Input = Value>(
     name: string,
     options: SchemaOptions<Value, 'tuple', Input> & { readonly keys: 'tuple' },
-  ): QueryableCollection<Value, Key, Input>;
+  ): Collection<Value, Key, Input>;
 }
 
 /** The compiler reports a mistake against the last overload. */
-export interface LastOverload<HasClear = true> {
+interface LastOverload {
   // biome-ignore lint/style/useShorthandFunctionType: it is one overload among others
   <Value, Keys extends keyof KeyTypes = 'text', Input = Value>(
     name: string,
     options: SchemaOptions<Value, Keys, Input>,
-  ): Made<HasClear, Value, KeyTypes[Keys], Input>;
+  ): Collection<Value, KeyTypes[Keys], Input>;
 }
 
 /** Makes a collection, with the types that its options say. */
-export interface TypedCollectionFactory
-  extends DeclaringOverloads,
-    FirstOverloads,
-    TupleSchemaOverloads,
-    LastOverload {}
+export interface CollectionFactory extends DeclaringOverloads, FirstOverloads, TupleSchemaOverloads, LastOverload {}

@@ -5,7 +5,7 @@ import { optionsFlawOf, type Runtime } from '@flotilla/runtime';
 import type { FenceHolder, SnapshotReader } from '@flotilla/txn-client';
 import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
 import { invalid, shown } from './call-options.ts';
-import type { Collection } from './collection-calls.ts';
+import type { CollectionBase } from './collection-calls.ts';
 import { CollectionView, TransactionCollection } from './collection-view.ts';
 import { type Home, shapeOf, uniquenessOf } from './entries/collection-home.ts';
 import type { Entry } from './entries/entry.ts';
@@ -16,11 +16,11 @@ import { PendingUpdates } from './pending-updates.ts';
 import { outsideClosures } from './running-closures.ts';
 
 /**
- * A collection with declared indexes, as `in` takes it. It has all names of `Collection`, so that a program's own `in` for collections fits.
+ * A collection with declared indexes, as `in` takes it. It has all names of `CollectionBase`, so that a program's own `in` for collections fits.
  * With all their types, the values of `tx.in(db.collection(name))` would get the type `undefined`.
  */
 // biome-ignore lint/suspicious/noExplicitAny: nothing may be inferred from these members
-interface DeclaringSource<Value, Key, Input, Indexes> extends Declaring<Indexes>, Record<keyof Collection, any> {
+interface DeclaringSource<Value, Key, Input, Indexes> extends Declaring<Indexes>, Record<keyof CollectionBase, any> {
   getEntry(key: never): Promise<Entry<Value, Key> | undefined>;
   add(value: Input): unknown;
 }
@@ -44,13 +44,15 @@ export interface DeclaredCalls {
 /** A snapshot of the transactional keys and of all collections. */
 export interface Snapshot<Data> extends ReadView<Data> {
   /** Reads a collection in this snapshot. */
-  in<Value, Key, Input = Value>(collection: Collection<Value, Key, Input>): CollectionView<Value, Key>;
+  in<Value, Key, Input = Value>(collection: CollectionBase<Value, Key, Input>): CollectionView<Value, Key>;
 }
 
 /** What a transaction does with collections and locks. */
 export interface CollectionCalls {
   /** Reads and writes a collection in this transaction. */
-  in<Value, Key, Input = Value>(collection: Collection<Value, Key, Input>): TransactionCollection<Value, Key, Input>;
+  in<Value, Key, Input = Value>(
+    collection: CollectionBase<Value, Key, Input>,
+  ): TransactionCollection<Value, Key, Input>;
   /** Makes the commit fail with the code `fenced` once a later holder of the lock, or a later leader, has committed a fenced transaction. */
   fence(holder: FenceHolder): void;
 }
@@ -78,7 +80,7 @@ export class DatabaseSnapshot<Data> extends ViewReader<Data> implements Snapshot
     this.#reader = view[0];
   }
 
-  in<Value, Key, Input>(collection: Collection<Value, Key, Input>): CollectionView<Value, Key> {
+  in<Value, Key, Input>(collection: CollectionBase<Value, Key, Input>): CollectionView<Value, Key> {
     return observed(new CollectionView(shapeOf<Value, Key>(collection, this.#home), () => this), subjectOf(collection));
   }
 
@@ -112,13 +114,13 @@ export class DatabaseTransaction<Data> extends ClientTransaction<Data> implement
   }
 
   in<Calls>(target: Joinable<Calls>): Calls;
-  in<Value, Key, Input>(collection: Collection<Value, Key, Input>): TransactionCollection<Value, Key, Input>;
-  in<Value, Key, Input>(target: Collection<Value, Key, Input> | Joinable<unknown>): unknown {
+  in<Value, Key, Input>(collection: CollectionBase<Value, Key, Input>): TransactionCollection<Value, Key, Input>;
+  in<Value, Key, Input>(target: CollectionBase<Value, Key, Input> | Joinable<unknown>): unknown {
     const known = this.#views.get(target);
     if (known !== undefined) return known;
     const joinable = target as Partial<Joinable<unknown>> | undefined;
     if (joinable?.[joinTransaction] !== undefined) return joinable[joinTransaction](this);
-    const collection = target as Collection<Value, Key, Input>;
+    const collection = target as CollectionBase<Value, Key, Input>;
     const uniqueness = uniquenessOf(collection);
     const check = uniqueness && (() => uniqueness.check(this.#time()));
     const view = new TransactionCollection(

@@ -22,7 +22,7 @@ import { type AddOptions, addOptions, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
 import { preparedNow } from './entries/prepared-items.ts';
 import { type ExpiryOptions, expiryOfWrite, expiryOptions } from './entries/write-expiry.ts';
-import type { Index, IndexQueries, NoClear } from './indexes/index-calls.ts';
+import type { IndexLookups, NoClear } from './indexes/index-calls.ts';
 import { IndexView } from './indexes/index-view.ts';
 import { changeCall, transactionCalls, viewCalls } from './observed-calls.ts';
 import { entryPatch } from './patches/entry-patch.ts';
@@ -139,7 +139,7 @@ export class CollectionView<Value, Key = string> {
   }
 
   /** The lookups of an index, which see a transaction's own writes. */
-  by(name: string): IndexQueries<Value, Key, Record<never, never>> & Index<Value, Key, Record<never, never>> & NoClear {
+  by(name: string): IndexLookups<Value, Key> & NoClear {
     const view = new IndexView<Value, Key, Record<never, never>>(this.#shape, name, {
       options: {},
       reader: () => this.#reader(),

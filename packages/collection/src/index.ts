@@ -8,16 +8,7 @@ export {
   type ReadOptions,
   shown,
 } from './call-options.ts';
-export type {
-  ClearableCollection,
-  Collection,
-  CollectionFactory,
-  DeclaredCollection,
-  IndexedCollection,
-  QueryableCollection,
-  TypedCollectionFactory,
-  Values,
-} from './collection-calls.ts';
+export type { Collection, CollectionBase, CollectionFactory, DeclaredCollection, Values } from './collection-calls.ts';
 export type { CollectionDependencies } from './collection-dependencies.ts';
 export {
   type CollectionCalls,
@@ -59,12 +50,12 @@ export type {
 export { DuplicateError } from './indexes/duplicate-error.ts';
 export { fieldOfText, fieldsOfTexts, textOfField } from './indexes/field-text.ts';
 export type {
-  CollectionIndex,
   Index,
   IndexCheck,
   IndexField,
   IndexFieldInfo,
   IndexInfo,
+  IndexLookups,
   IndexOptions,
   IndexPart,
   IndexPath,
@@ -74,10 +65,6 @@ export type {
   IndexScan,
   IndexValue,
   NoClear,
-  QueryableIndex,
-  WholeIndexRange,
-  WholeIndexScan,
-  WholeIndexValue,
 } from './indexes/index-calls.ts';
 export { type IndexCopy, indexCopiesIn, indexNamesIn } from './indexes/index-copy.ts';
 export { indexAsJson, indexText } from './indexes/index-definition.ts';
@@ -97,14 +84,6 @@ export type {
 } from './migration/migration-calls.ts';
 export { type TakeBackOptions, takeBackStep } from './migration/step-take-back.ts';
 export type { Patch } from './patches/patch-calls.ts';
-export {
-  type WholeCollectionFactory,
-  type WholeCollectionOptions,
-  type WholeIndexOptions,
-  type WholeMigrationSteps,
-  WholeSnapshot,
-  WholeTransaction,
-} from './released.ts';
 export type { RewriteOptions, RewriteResult } from './rewrite.ts';
 export { RoutedCollection } from './routed-collection.ts';
 export {

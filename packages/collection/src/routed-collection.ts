@@ -17,7 +17,7 @@ import {
   shown,
   throwIfCancelled,
 } from './call-options.ts';
-import type { QueryableCollection } from './collection-calls.ts';
+import type { Collection } from './collection-calls.ts';
 import type { CollectionDependencies } from './collection-dependencies.ts';
 import { itemsOf, scanOptions } from './collection-view.ts';
 import { admittedItems } from './entries/admitted-items.ts';
@@ -45,9 +45,9 @@ import { checkClearRange } from './indexes/clear-range.ts';
 import { Clearing, clearSelectorOf } from './indexes/clearing.ts';
 import type { EnsureIndexesOptions, IndexDeclarations } from './indexes/declared-indexes.ts';
 import { DeclaredUniqueness } from './indexes/declared-uniqueness.ts';
-import type { IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions, QueryableIndex } from './indexes/index-calls.ts';
+import type { Index, IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions } from './indexes/index-calls.ts';
 import { checkIndex } from './indexes/index-check.ts';
-import { ClearableIndexView } from './indexes/index-clear.ts';
+import { CollectionIndexView } from './indexes/index-clear.ts';
 import { checkedDeclarations, createIndex, dropIndex, ensureIndexes, listIndexes } from './indexes/index-management.ts';
 import { changeInTransaction, writeAnyEntry } from './indexes/indexed-writes.ts';
 import { lookUpLatest } from './indexes/unique-lookup.ts';
@@ -85,14 +85,14 @@ const known = {
 };
 
 /** A collection whose calls go to the regions of their keys. */
-export class RoutedCollection<Value, Key> implements QueryableCollection<Value, Key> {
+export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   readonly name: string;
   readonly #declared: IndexDeclarations | undefined;
   readonly #uniqueness: DeclaredUniqueness | undefined;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #deps: CollectionDependencies;
   readonly #lacksWriteId = (): boolean => !this.#deps.leaderTimestamps.hasWriteId;
-  #lastIndex: { readonly name: string; readonly view: QueryableIndex<Value, Key> } | undefined;
+  #lastIndex: { readonly name: string; readonly view: Index<Value, Key> } | undefined;
 
   static {
     refuseInClosures(RoutedCollection.prototype, (collection) => collection.#deps.home, {
@@ -385,16 +385,16 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     return checkIndex(this.#deps, this.#shape, name, options);
   }
 
-  by(name: string): QueryableIndex<Value, Key> {
+  by(name: string): Index<Value, Key> {
     // Programs call `by` for each lookup, and mostly with the name of the call before.
     if (this.#lastIndex === undefined || this.#lastIndex.name !== name)
       this.#lastIndex = { name, view: observed(this.#indexView(name), subjectOf(this)?.index(name)) };
     return this.#lastIndex.view;
   }
 
-  #indexView(name: string): QueryableIndex<Value, Key> {
+  #indexView(name: string): Index<Value, Key> {
     const { indexes } = this.#deps;
-    return new ClearableIndexView(this.#shape, name, this.#deps, {
+    return new CollectionIndexView(this.#shape, name, this.#deps, {
       options: readOptions,
       reader: (options, first) => this.#snapshot(options, first),
       knownIndexes: indexes.knownIndexes,

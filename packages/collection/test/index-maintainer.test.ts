@@ -23,7 +23,7 @@ test("a program's reader without getPairs gets a bounded number of reads at once
     await new Promise(setImmediate);
     underWay -= 1;
   };
-  const basis = { reader: { getPair }, preconditions: undefined, hasRowPreconditions: false };
+  const basis = { reader: { getPair }, preconditions: undefined };
   const runtime = createSystemRuntime({ logger: silentLogger });
   await maintainer.addRows(writes, () => basis, new CallTime({ config, runtime }));
   expect([writes.size, times.size, most]).toEqual([600, 600, maxReadsUnderWay]);

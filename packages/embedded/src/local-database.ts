@@ -17,13 +17,10 @@ import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { Predecessors } from '@flotilla/server';
 import { type LocalNode, openLocalNode } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
-import type { TransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
 import { awaitFirstLeaders } from './first-leaders.ts';
 import type { LocalArchive, LocalArchiveOptions } from './local-archive.ts';
 import { LocalUpkeep } from './local-upkeep.ts';
-
-type Collector = Pick<TransactionClient<unknown>, 'collect'>;
 
 /** The store and the scheduler of a cluster of one, as their clients need them. */
 export interface LocalDatabase {
@@ -46,8 +43,6 @@ export interface LocalDatabase {
   startArchive(options: LocalArchiveOptions, isChecked: boolean): Promise<void>;
   /** Is called before the first call is served. From then on a restored copy is never replaced. The database is closed if that fails. */
   beginServing(): Promise<void>;
-  /** @deprecated Use `upkeep.startCollecting`, which waits for the archive too. */
-  behindArchive(collector: Collector): Collector;
   /** Makes the database the successor of those that a backup came from. */
   inherit(timestampMs: number, formerClusterIds: readonly number[]): Promise<void>;
   /** The options limit the wait for the archive. The files are closed however long that takes. @throws {BackupError} after that, if the archive lacks writes. */
@@ -142,12 +137,6 @@ export async function openLocalDatabase(
         throw error;
       }
     },
-    behindArchive: (collector) => ({
-      async collect(lifetimeMs, signal, spreadMs) {
-        await archive?.whenCaughtUp();
-        return collector.collect(lifetimeMs, signal, spreadMs);
-      },
-    }),
     inherit: async (timestampMs, formerClusterIds) => node.inherit?.(timestampMs, formerClusterIds),
     close: () => keepingAlive(runtime, close()),
   };

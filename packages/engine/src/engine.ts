@@ -78,8 +78,6 @@ export interface WriteOptions {
    * reader sees the write at once all the same. A write without `due`, or the database being closed, ends the wait.
    */
   readonly due?: Promise<void> | undefined;
-  /** @deprecated Flotilla's engines do not call this. */
-  readonly onVisible?: (() => void) | undefined;
   /** Whether the caller's thread has other work, and so should not wait for the disk itself, however quick the disk is. */
   readonly isBusy?: boolean | undefined;
   /**

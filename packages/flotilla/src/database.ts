@@ -25,6 +25,7 @@ import {
   type ChangeCalls,
   type ChangesOptions,
   type CollectionCallOptions,
+  type CollectionFactory,
   type CollectionOptions,
   type DataOf,
   homeOf,
@@ -40,7 +41,6 @@ import {
   type TransactionClient,
   type TransactionEncoding,
   type TransactionOptions,
-  type TypedCollectionFactory,
 } from '@flotilla/transaction';
 import { closeWaitsOf } from './adapted-database.ts';
 import { type BackupOptions, backUp } from './backup.ts';
@@ -154,7 +154,7 @@ export class Database implements AsyncDisposable {
    */
   readonly collection = ((name: string, options?: CollectionOptions) => {
     return this.#observer.collection(this.#transact().collection(name, options as undefined));
-  }) as TypedCollectionFactory;
+  }) as CollectionFactory;
   /**
    * A named queue of jobs, which transactions reach by `tx.in`. This makes no call.
    *

@@ -28,6 +28,7 @@ export type {
   TypedConfigWatch,
 } from '@flotilla/coordination';
 export { type CloseOptions, FlotillaError } from '@flotilla/runtime';
+export type { IndexLookups, NoClear } from '@flotilla/transaction';
 export {
   allOf,
   anyOf,
@@ -37,9 +38,7 @@ export {
   type ChangeRange,
   type ChangesOptions,
   type ChangeWithPrevious,
-  type ClearableCollection,
-  type ClearableQueue,
-  type CollectionIndex,
+  type Collection,
   type CollectionOptions,
   type CollectionView,
   type Commit,
@@ -63,7 +62,6 @@ export {
   type IncrementOptions,
   type Index,
   type IndexCheck,
-  type IndexedCollection,
   type IndexField,
   type IndexInfo,
   type IndexOptions,
@@ -76,7 +74,6 @@ export {
   type JobList,
   type JobOptions,
   type JobRange,
-  type KeyCollection as Collection,
   type KeyRange,
   type ListedJob,
   lt,
@@ -87,7 +84,6 @@ export {
   type MigrationStep,
   type MigrationSteps,
   type NewJob,
-  type NoClear,
   not,
   type Operator,
   oneOf,
@@ -95,8 +91,6 @@ export {
   type PageOptions,
   type Patch,
   PermanentError,
-  type QueryableCollection,
-  type QueryableIndex,
   type Queue,
   type QueueCounts,
   type QueueSurvey,
@@ -112,12 +106,6 @@ export {
   type ValueCodec,
   type WatchOptions,
   type Where,
-  type WholeFailedJob,
-  type WholeIndexOptions,
-  type WholeIndexRange,
-  type WholeIndexScan,
-  type WholeMigrationSteps,
-  type WholeQueue,
   type WorkOptions,
 } from '@flotilla/transaction';
 // A program with `declaration` can export a handle or a condition only if the compiler finds a name for each part of its type.

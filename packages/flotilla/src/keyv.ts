@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import type { KeyCollection } from '@flotilla/transaction';
+import type { Collection } from '@flotilla/transaction';
 import { type AdaptedDatabase, checkDatabase } from './adapted-database.ts';
 
 /** A collection takes no expiry beyond a hundred years. */
@@ -15,7 +15,7 @@ export class FlotillaKeyv extends EventEmitter {
   readonly opts: Record<string, unknown> = { dialect: 'etcd' };
   /** Set by Keyv 5, which begins each key with it and a colon. */
   namespace: string | undefined;
-  readonly #collection: KeyCollection<string>;
+  readonly #collection: Collection<string>;
 
   /** @throws {TransactionError} with code `invalidArgument` for what is no database, and for a name that has not 1 to 128 characters. */
   constructor(database: AdaptedDatabase, name = 'keyv') {

@@ -1,5 +1,5 @@
 import { type CloseOptions, Closing, closeOptionCheck } from '@flotilla/runtime';
-import type { BatchWrite, KeyCollection, Snapshot, SnapshotOptions } from '@flotilla/transaction';
+import type { BatchWrite, Collection, Snapshot, SnapshotOptions } from '@flotilla/transaction';
 import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { type AdaptedDatabase, checkDatabase, closeWaitsOf } from './adapted-database.ts';
 import { LevelIterator, type LevelIteratorOptions, type LevelView } from './level-iterator.ts';
@@ -49,7 +49,7 @@ class LevelSnapshot extends OwnedSnapshot {
 /** An abstract-level 3 database over a collection. Closing it leaves the Flotilla database open. */
 export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<Uint8Array, Key, Value> {
   readonly #database: SnapshotSource;
-  readonly #collection: KeyCollection<Uint8Array, Uint8Array>;
+  readonly #collection: Collection<Uint8Array, Uint8Array>;
   /** The snapshots that have no timestamp yet. Level takes a snapshot at the call, so later writes wait for these. */
   readonly #snapshots = new Set<Promise<unknown>>();
   /** The calls that `close` waits for. */

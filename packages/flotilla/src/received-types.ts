@@ -1,7 +1,6 @@
-// The present form of each type that the namespace `Database` names.
+// The types that the namespace `Database` names.
 import type * as transactions from '@flotilla/transaction';
-import type { DeclaredCalls, DeclaredIndex, DeclaredReads, DeclaredView, FieldsOf } from '@flotilla/transaction';
-import type * as released from './transaction-types.ts';
+import type { DeclaredIndex, DeclaredView, FieldsOf } from '@flotilla/transaction';
 
 export type {
   DeclaredCollection as Collection,
@@ -10,19 +9,11 @@ export type {
   QueueWorker as Worker,
   TransactionQueue,
 } from '@flotilla/transaction';
-
-/** See `Database.Transaction`. */
-export type Transaction<Data> = DeclaredCalls & released.Transaction<Data>;
-
-/** See `Database.ManualTransaction`. */
-export type ManualTransaction<Data> = DeclaredCalls & released.ManualTransaction<Data>;
-
-/** See `Database.Snapshot`. */
-export type Snapshot<Data> = DeclaredReads & released.Snapshot<Data> & AsyncDisposable;
+export type { ManualTransaction, Snapshot, Transaction } from './transaction-types.ts';
 
 /** See `Database.Index`. */
 export type Index<Value, Key, Declaration> = [Declaration] extends [undefined]
-  ? transactions.QueryableIndex<Value, Key>
+  ? transactions.Index<Value, Key>
   : DeclaredIndex<Value, Key, FieldsOf<Value, Declaration>>;
 
 /** See `Database.TransactionCollection`. */

@@ -1,14 +1,13 @@
 import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import * as z from 'zod';
 import {
-  type ClearableCollection,
-  type ClearableQueue,
   type Collection,
   type Database,
   DuplicateError,
   gte,
   type Index,
   open,
+  type Queue,
   type Snapshot,
   type Transaction,
 } from '../src/index.ts';
@@ -265,7 +264,7 @@ test('the types of Database name what programs receive, and fit the former names
     db.collection<Message>('a') satisfies Database.Collection<Message>,
     messagesOf('a') satisfies Database.Collection<Message, Key>,
     messagesOf('a') satisfies Database.Collection<Message, Key, Message, typeof indexes>,
-    messagesOf('a') satisfies ClearableCollection<Message, Key>,
+    messagesOf('a') satisfies Collection<Message, Key>,
     messagesOf('a').by('thread') satisfies Database.Index<Message, Key, typeof indexes.thread>,
     messagesOf('a').by('thread') satisfies Database.Index<Message, Key>,
     tx.in(messagesOf('a')) satisfies Database.TransactionCollection<Message, Key, Message, typeof indexes>,
@@ -278,8 +277,7 @@ test('the types of Database name what programs receive, and fit the former names
     db.transaction(async (given): Promise<[Database.Transaction, Transaction]> => [given, tx]),
     <Value>(one: Database.Collection<Value>, value: Value) => [one.add(value), one.page(), tx.in(one).put('a', value)],
     (one: Database.Collection<Message>): [Collection<Message>, Index<Message>] => [one, one.by('a')],
-    (one: Database.Queue<number>, view: Database.Snapshot): [ClearableQueue<number>, Snapshot] => [one, view],
-    // @ts-expect-error: the former name lacks calls
+    (one: Database.Queue<number>, view: Database.Snapshot): [Queue<number>, Snapshot] => [one, view],
     (one: Collection<Message>): Database.Collection<Message> => one,
   ];
   expectTypeOf(check).toBeFunction();

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Database, open, type WholeIndexOptions } from '../src/index.ts';
+import { type Database, type IndexOptions, open } from '../src/index.ts';
 
 interface Issue {
   title?: string;
@@ -105,7 +105,7 @@ test('null is a field only with nulls', async () => {
   await expect(work.count(['ada', null])).rejects.toMatchObject(refusal('only a field with nulls: true holds null'));
 });
 
-test.each<[WholeIndexOptions, string | undefined]>([
+test.each<[IndexOptions, string | undefined]>([
   [{ on: 'tags' }, "{ path: 'tags', each: true }"],
   [{ on: ['state', 'lines.sku'], unique: true }, "{ path: 'lines.sku', each: true }"],
   [{ on: 'state', where: { tags: 'rush' } }, "in the field 'tags', because where compares the whole field"],
@@ -133,7 +133,7 @@ test.each<[WholeIndexOptions, string | undefined]>([
 });
 
 test('a wrong definition does not compile, or is refused with its cause', async () => {
-  const typed: WholeIndexOptions<Issue>[] = [
+  const typed: IndexOptions<Issue>[] = [
     { on: { path: 'lines.sku', each: true }, where: { status: 'open', deletedAt: null } },
     // @ts-expect-error The type has no such field.
     { on: { path: 'titel', ignoreCase: true } },
@@ -146,7 +146,7 @@ test('a wrong definition does not compile, or is refused with its cause', async 
     // @ts-expect-error The field has no such value.
     { on: 'title', where: { status: 'opne' } },
   ];
-  await issuesIn('wrong').createIndex('typed', typed[0] as WholeIndexOptions<Issue>);
+  await issuesIn('wrong').createIndex('typed', typed[0] as IndexOptions<Issue>);
   const each = { path: 'tags', each: true };
   for (const [options, text] of [
     [{ on: [each, each] }, 'only one field of an index can have each'],
@@ -158,8 +158,6 @@ test('a wrong definition does not compile, or is refused with its cause', async 
     [{ on: 'a', where: () => true }, 'where: expected an object'],
     [{ on: 'a', where: { b: 'x'.repeat(257) } }, 'longer than 256 characters'],
   ] as const) {
-    await expect(db.collection('wrong').createIndex('i', options as WholeIndexOptions)).rejects.toMatchObject(
-      refusal(text),
-    );
+    await expect(db.collection('wrong').createIndex('i', options as IndexOptions)).rejects.toMatchObject(refusal(text));
   }
 });

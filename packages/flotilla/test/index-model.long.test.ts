@@ -93,7 +93,7 @@ test('every combination of kinds follows a model, with own writes and after thei
     };
     for (const [drawn, low, high, reverse] of rounds) {
       const writes = drawn.map(([key, value]) => [key, value && fitted(value)] as const);
-      const compare = async (index: Index<unknown, string, never>, entries: ReadonlyMap<string, Value>) => {
+      const compare = async (index: Index, entries: ReadonlyMap<string, Value>) => {
         const ranges: [object, (row: string) => boolean][] = [[{}, () => true]];
         if (first.nulls || (low !== null && high !== null)) {
           const start = `${rankOf(low, first)}`;

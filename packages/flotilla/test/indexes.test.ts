@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
-import { type Collection, type Database, DuplicateError, type IndexedCollection, open } from '../src/index.ts';
+import { type Collection, type Database, DuplicateError, open } from '../src/index.ts';
 import { FlotillaLevel } from '../src/level.ts';
 
 interface User {
@@ -23,7 +23,7 @@ async function keysOf<Key>(entries: AsyncIterable<{ readonly key: Key }>): Promi
 }
 
 /** A collection with two indexes, of which one was built over entries. */
-async function crew(name: string): Promise<IndexedCollection<User>> {
+async function crew(name: string): Promise<Collection<User>> {
   const users = db.collection<User>(name);
   await users.put('ada', { email: 'ada@x', team: 'red', profile: { joined: 10 } });
   await users.put('bob', { email: 'bob@x', team: 'red', profile: { joined: 9 } });

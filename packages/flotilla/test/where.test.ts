@@ -3,7 +3,6 @@ import * as z from 'zod';
 import {
   allOf,
   anyOf,
-  type ClearableCollection,
   type Collection,
   type CollectionView,
   type Database,
@@ -15,7 +14,6 @@ import {
   not,
   oneOf,
   open,
-  type QueryableCollection,
   startsWith,
   type Where,
 } from '../src/index.ts';
@@ -210,13 +208,10 @@ test('paths and values are checked by the compiler, and collections still fit th
     db.collection('any').aggregate({ where: anyOf({ 'a.b': has(1) }, { c: gte('x') }), sum: 'n', groupBy: 'g' }),
     db.collection<Json>('json').scan({ where: { 'a.b': 1 } }),
     db.collection<Record<string, number>>('record').scan({ where: { a: gte(1) } }),
-    db.collection<Order>('o') satisfies Collection<unknown>,
-    db.collection<Order>('o') satisfies ClearableCollection<Order>,
-    (one: Collection<Order>): Collection<{ cents: number }> => one,
-    (one: Collection<Order>): Collection => one,
-    (other: QueryableCollection<{ n: 1 }>) =>
+    db.collection<Order>('o') satisfies Collection<Order>,
+    (other: Collection<{ n: 1 }>) =>
       [other, db.collection<Order>('o')].map((one) => [one.count(), one.clear(), one.keys(), one.by('a').count()]),
-    (one: QueryableCollection<Order>): QueryableCollection<Order & { more?: RegExp }> => one,
+    (one: Collection<Order>): Collection<Order & { more?: RegExp }> => one,
     (one: CollectionView<Order>): CollectionView<{ status: string }> => one,
     (one: Index<Order>): Index<unknown> => one,
     (one: CollectionView<Order>): CollectionView<unknown> => one,

@@ -20,10 +20,6 @@ export class EntryStore {
   readonly feeds: StoreFeeds;
   /** Gives an archive the changes of all keys. */
   readonly commits: CommitReads;
-  /** @deprecated The store does not listen here. Kept for programs written against 0.4, which hear of each region that the store begins to lead. */
-  onLeading: (context: kvrpcpb.Context) => void = () => {};
-  /** @deprecated As `onLeading`, for the regions that the store no longer leads. */
-  onLeadingEnded: (regionId: number) => void = () => {};
   readonly #steps: RegionSteps;
   readonly #writer: EntryWriter;
   readonly #schemas: SchemaVersions;

@@ -70,16 +70,6 @@ export const defaultTransactionLimits = {
   backlogRecords: 16_384,
   /** The most of a raft log that a new leader reads to find what a subscription has missed; 0 turns that off. */
   backlogLogBytes: 8 * mib,
-  /** @deprecated Ignored. */
-  reservedBytes: 16 * mib,
-  /** @deprecated Ignored. */
-  rowFilters: 0,
-  /** @deprecated Ignored. */
-  rowFilterBytes: 0,
-  /** @deprecated Ignored. */
-  rowsBeforeFilter: 0,
-  /** @deprecated Ignored. */
-  rowsReadForFilter: 0,
   /** The requests that read without a quorum after a confirmation of their snapshot; 0 turns `ConfirmedSnapshots` off. */
   readsPerConfirmation: 64,
   /** Single writes to collections that share a raft command. */

@@ -33,7 +33,7 @@ export interface TransactionStats {
   /** Claims that have their keys, at the moment. A claim counts once for each region. */
   readonly heldClaims?: number;
   /** How often each shortcut was taken. */
-  readonly shortcutHits?: Readonly<Omit<ShortcutHits, LaterShortcut> & Partial<Pick<ShortcutHits, LaterShortcut>>>;
+  readonly shortcutHits: Readonly<ShortcutHits>;
 }
 
 /** A counter at 0 for each shortcut. */
@@ -44,8 +44,6 @@ export function createShortcutHits() {
     knownWrites: 0,
     /** Keys whose lock `LockedKeys` saved looking for. */
     lockedKeys: 0,
-    /** @deprecated Always 0. */
-    absentRows: 0,
     /** Rows of a build that were written without a read of their own. */
     unreadRows: 0,
     /** Questions about a long history that `CommitSearches` answered. */
@@ -87,10 +85,6 @@ export function createShortcutHits() {
 
 /** How often a store has taken each shortcut. */
 export type ShortcutHits = ReturnType<typeof createShortcutHits>;
-
-/** The shortcuts that are missing from stats which a program of release 0.4 supplies. */
-type LaterShortcut =
-  'absentRows' | 'clearedPages' | 'confirmedSnapshots' | 'followedRows' | 'leaderRows' | 'listedGarbage' | 'unreadRows';
 
 type Counter = Exclude<
   keyof TransactionStats,

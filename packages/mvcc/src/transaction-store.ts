@@ -54,8 +54,6 @@ export interface TransactionStoreOptions {
   readonly hasHistoryFamily?: HistoryFamilySource | undefined;
   /** Other sizes of caches and pages than the defaults. */
   readonly limits?: Partial<TransactionLimits> | undefined;
-  /** @deprecated Use `limits.walkedVersions`. */
-  readonly maxWalkedVersions?: number | undefined;
   /** Asks other stores about a transaction, for `verified`. Closed with the store. */
   readonly arbiter?: Arbiter | undefined;
   /** Reads catalogs of indexes in other regions, and hears of work on indexes. Closed with the store. */
@@ -116,15 +114,13 @@ export class TransactionStore {
     indexAgent,
     kvEngine,
     limits: given,
-    maxWalkedVersions,
     pushdownWorker = 'inline',
     runtime,
     storage,
     time,
     watermarks,
   }: TransactionStoreOptions) {
-    const walkedVersions = maxWalkedVersions ?? defaultTransactionLimits.walkedVersions;
-    const limits = { ...defaultTransactionLimits, walkedVersions, ...given };
+    const limits = { ...defaultTransactionLimits, ...given };
     this.defaultLifetimeMs = defaultLifetimeMs;
     this.#arbiter = arbiter;
     this.verified = arbiter && new VerifiedResolution(this, arbiter);
@@ -135,14 +131,10 @@ export class TransactionStore {
       onExpiry: (regionId, name, atMs) => sweepers.of(regionId)?.add(name, atMs),
       expire: (context, keys) => writer.expire(context, keys),
       onDeleted: (context, names) => this.#backgroundScans.note(context, names),
-      onLeading: (context) => {
-        this.#backgroundScans.resume(context);
-        this.entries.onLeading(context);
-      },
+      onLeading: (context) => this.#backgroundScans.resume(context),
       onLeadingEnded: (regionId) => {
         this.#backgroundScans.forget(regionId);
         this.#claims.forget(regionId);
-        this.entries.onLeadingEnded(regionId);
       },
     };
     const features = hasHistoryFamily === undefined ? (ofCluster ?? featuresOf(false)) : featuresOf(hasHistoryFamily);

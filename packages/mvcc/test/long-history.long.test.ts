@@ -10,7 +10,7 @@ const { Op } = kvrpcpb;
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 
 /** A store that counts the records that it reads: one by one on its thread, and in pages of snapshots. */
-function countingStore(maxWalkedVersions?: number, isUpgraded = () => true) {
+function countingStore(walkedVersions?: number, isUpgraded = () => true) {
   const inner = createEngineRegionStorage(new MemoryEngine());
   const reads = { single: 0, paged: 0 };
   const storage: RegionStorage = {
@@ -44,7 +44,8 @@ function countingStore(maxWalkedVersions?: number, isUpgraded = () => true) {
   // Each question for the cluster's versions comes late enough to be asked.
   const clock = { wallMs: () => 0, monotonicMs: () => ++nowMs * 10_000 };
   const hasHistoryFamily = async () => isUpgraded();
-  const store = new TransactionStore({ storage, runtime: { ...runtime, clock }, maxWalkedVersions, hasHistoryFamily });
+  const limits = walkedVersions === undefined ? {} : { walkedVersions };
+  const store = new TransactionStore({ storage, runtime: { ...runtime, clock }, limits, hasHistoryFamily });
   return {
     store,
     /** Lets the store learn whether the cluster is upgraded. */

@@ -19,7 +19,6 @@ export * as schedulerpb from './generated/schedulerpb.ts';
 export * as tinykvpb from './generated/tinykvpb.ts';
 export * as v3electionpb from './generated/v3electionpb.ts';
 export * as v3lockpb from './generated/v3lockpb.ts';
-export { tickAt, tickInStretch, tickOf, ticksIn, timeOfTick } from './released.ts';
 export {
   durationOf,
   earliestTimeOfPhysical,

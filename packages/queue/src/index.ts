@@ -13,7 +13,6 @@ export type {
   JobStateName,
   ListedJob,
   NewJob,
-  Queue as ClearableQueue,
   Queue,
   QueueCalls,
   QueueCounts,
@@ -29,5 +28,4 @@ export type {
 } from './queue-calls.ts';
 export type { QueueDependencies, QueueOptions } from './queue-store.ts';
 export { queueDependencies, type SurveyedQueue, surveyEachQueue, surveyQueues } from './queue-survey.ts';
-export type { WholeFailedJob, WholeQueue, WholeQueueCalls, WholeQueueFactory } from './released.ts';
 export { StoredQueue } from './stored-queue.ts';

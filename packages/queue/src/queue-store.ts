@@ -2,13 +2,13 @@ import {
   type Collection,
   type CollectionCallOptions,
   type CollectionDependencies,
+  type CollectionFactory,
   type CollectionOptions,
   CollectionShape,
   checkOptions,
   type DatabaseTransaction,
   invalid,
   shown,
-  type WholeCollectionFactory,
 } from '@flotilla/collection';
 import { type CloseOptions, CloseWaits, Closing, type Runtime, utf8TextOf } from '@flotilla/runtime';
 import {
@@ -53,7 +53,7 @@ export interface QueueDependencies
   readonly timestamps?: Pick<TimestampSource, 'leadAt'> | undefined;
   /** The time of a call that has none of its own. */
   readonly timeoutMs: number;
-  readonly collection: WholeCollectionFactory;
+  readonly collection: CollectionFactory;
   readonly transact: <Result>(
     body: (tx: DatabaseTransaction<unknown>) => Promise<Result>,
     options: EditOptions,

@@ -1,9 +1,8 @@
 import type { CollectionCallOptions } from '@flotilla/collection';
 import { runBounded } from '@flotilla/runtime';
-import type { QueueCounts, QueueSurvey } from './queue-calls.ts';
+import type { QueueCalls, QueueCounts, QueueSurvey } from './queue-calls.ts';
 import { limits } from './queue-limits.ts';
 import type { QueueDependencies } from './queue-store.ts';
-import type { QueueCalls as SuppliedQueues, WholeQueueCalls } from './released.ts';
 import { surveySmallQueues } from './small-queues.ts';
 import { StoredQueue } from './stored-queue.ts';
 
@@ -16,13 +15,10 @@ type Surveyed<Counts> = { readonly name: string } & (Counts | { readonly error: 
 export const queueDependencies: unique symbol = Symbol('queueDependencies');
 
 /** The counts of all queues and the ages of their oldest waiting jobs, in the order of their names. A queue that cannot be read does not hide the others. */
-export function surveyQueues(
-  client: WholeQueueCalls,
-  options?: CollectionCallOptions,
-): Promise<Surveyed<QueueSurvey>[]>;
+export function surveyQueues(client: QueueCalls, options?: CollectionCallOptions): Promise<Surveyed<QueueSurvey>[]>;
 /** Queues that a program has made itself tell only their counts. */
-export function surveyQueues(client: SuppliedQueues, options?: CollectionCallOptions): Promise<SurveyedQueue[]>;
-export async function surveyQueues(client: SuppliedQueues, options?: CollectionCallOptions): Promise<SurveyedQueue[]> {
+export function surveyQueues(client: QueueCalls, options?: CollectionCallOptions): Promise<SurveyedQueue[]>;
+export async function surveyQueues(client: QueueCalls, options?: CollectionCallOptions): Promise<SurveyedQueue[]> {
   const surveyed: SurveyedQueue[] = [];
   await surveyEachQueue(client, options, (queue) => surveyed.push(queue));
   return surveyed.sort((left, right) => (left.name < right.name ? -1 : 1));
@@ -30,17 +26,17 @@ export async function surveyQueues(client: SuppliedQueues, options?: CollectionC
 
 /** As `surveyQueues`, but hands over each queue as soon as it is read, in any order. */
 export function surveyEachQueue(
-  client: WholeQueueCalls,
+  client: QueueCalls,
   options: CollectionCallOptions | undefined,
   onQueue: (queue: Surveyed<QueueSurvey>) => void,
 ): Promise<void>;
 export function surveyEachQueue(
-  client: SuppliedQueues,
+  client: QueueCalls,
   options: CollectionCallOptions | undefined,
   onQueue: (queue: SurveyedQueue) => void,
 ): Promise<void>;
 export async function surveyEachQueue(
-  client: SuppliedQueues & { readonly [queueDependencies]?: QueueDependencies },
+  client: QueueCalls & { readonly [queueDependencies]?: QueueDependencies },
   options: CollectionCallOptions | undefined,
   onQueue: (queue: never) => void,
 ): Promise<void> {

@@ -103,8 +103,6 @@ export interface RaftStoreConfig {
   /** Reads that sole replicas answer at once in one turn of the event loop, and for how long. 0 sends all through the mailbox. */
   readonly soleReadsPerBurst?: number;
   readonly soleReadBurstMs?: number;
-  /** @deprecated Has no effect. */
-  readonly urgentEntryBytes?: number;
   /** Bytes of committed entries waiting for the apply worker above which no command is proposed. As many may be on their way to the kv database. */
   readonly maxApplyQueueBytes: number;
   /** Bytes after which the apply worker closes a write batch. */
@@ -231,7 +229,6 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   maxPendingReads: 8192,
   soleReadsPerBurst: 256,
   soleReadBurstMs: 1,
-  urgentEntryBytes: 0,
   maxApplyQueueBytes: 64 * mib,
   maxApplyBatchBytes: 4 * mib,
   applySyncBytes: 32 * mib,
@@ -297,7 +294,6 @@ const mayBeZero: ReadonlySet<string> = new Set<keyof RaftStoreConfig>([
   'scrubBytesPerSecond',
   'hibernateAfterMs',
   'soleReadsPerBurst',
-  'urgentEntryBytes',
   'loadScale',
   'grownRegionBytes',
 ]);

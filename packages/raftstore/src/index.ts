@@ -46,7 +46,6 @@ export { openRaftStore } from './open-raft-store.ts';
 export type { OpenRaftStoreOptions, RaftStore, SplitOrder, StoreHealth } from './raft-store.ts';
 export { dataDamaged } from './region-error.ts';
 export { RegionSnapshotError, type RegionSnapshotErrorCode } from './region-snapshot.ts';
-export { storeFeatures } from './released.ts';
 export type { ReplicaView, ReplicaViewOutcome } from './replica-view.ts';
 export {
   MemorySnapshotDirectory,

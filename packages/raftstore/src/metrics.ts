@@ -9,8 +9,6 @@ export interface StoreMetricsSnapshot extends Partial<FlowStats> {
   readonly reads: number;
   /** Reads that a region's only replica answered at once. */
   readonly soleReplicaReads?: number;
-  /** @deprecated Always 0. */
-  readonly urgentEntries?: number;
   /** Reads of the kv database that its value cache answered. */
   readonly valueCacheHits?: number;
   readonly raftMessagesReceived: number;
@@ -143,7 +141,6 @@ export class StoreMetrics {
   diskSicknesses = 0;
   cpuStarvations = 0;
   soleReplicaReads = 0;
-  readonly urgentEntries = 0;
   logBytes = 0;
   logAppends = 0;
   appliedOperations = 0;

@@ -67,7 +67,6 @@ export { keepPrivate } from './private-directory.ts';
 export type { Random } from './random.ts';
 export { realNextTick } from './real-timers.ts';
 export { isAbortSignal, isBuiltInError, isPlainObject, isUrl, viewInThisRealm } from './realms.ts';
-export { retryPauseMs } from './released.ts';
 export { followWaits, noteWait } from './request-waits.ts';
 export { type Look, pauseAfter, poll, type RepeatPlan, type RetryPlan, repeat, retry, retryPolicies } from './retry.ts';
 export { runBounded } from './run-bounded.ts';

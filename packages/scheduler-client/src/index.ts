@@ -72,7 +72,6 @@ export {
   unreportedRegion,
 } from './operator/region-report.ts';
 export { RegionMirror } from './region-mirror.ts';
-export { leaderHint } from './released.ts';
 export { isUnimplemented, unlessUnimplemented } from './remote/earlier-version.ts';
 export {
   defaultGrpcSchedulerClientConfig,

@@ -1,5 +1,5 @@
 import { SimulatedWorld } from '@flotilla/runtime';
-import type { WholeQueueCalls } from '@flotilla/transaction';
+import type { QueueCalls } from '@flotilla/transaction';
 import { Registry } from 'prom-client';
 import { expect, test } from 'vitest';
 import { joinMetrics } from '../src/metrics/collector.ts';
@@ -25,7 +25,7 @@ function start(queues: Record<string, number | 'fails'>) {
     },
   };
   const registry = new Registry();
-  registerQueueMetrics(registry, client as unknown as WholeQueueCalls, runtime);
+  registerQueueMetrics(registry, client as unknown as QueueCalls, runtime);
   const scrape = async () => {
     const scraping = registry.metrics();
     await world.advance(2_000);

@@ -1,3 +1,4 @@
+export type { IndexLookups, NoClear } from '@flotilla/collection';
 export {
   type AddOptions,
   allOf,
@@ -10,12 +11,10 @@ export {
   type ChangeRange,
   type ChangesOptions,
   type ChangeWithPrevious,
-  type ClearableCollection,
-  type Collection as KeyCollection,
+  type Collection,
   type CollectionCallOptions,
   type CollectionCalls,
   type CollectionFactory,
-  type CollectionIndex,
   type CollectionKinds,
   type CollectionOptions,
   type CollectionSample,
@@ -57,7 +56,6 @@ export {
   type IndexCheck,
   type IndexCopy,
   type IndexDeclarations,
-  type IndexedCollection,
   type IndexField,
   type IndexFieldInfo,
   type IndexInfo,
@@ -87,7 +85,6 @@ export {
   type MigrationSteps,
   misfitOf,
   misfitOfWhere,
-  type NoClear,
   needsQuotes,
   not,
   type Operator,
@@ -96,8 +93,6 @@ export {
   type Page,
   type PageOptions,
   type Patch,
-  type QueryableCollection,
-  type QueryableIndex,
   type ReadOptions,
   type RewriteOptions,
   type RewriteResult,
@@ -110,7 +105,6 @@ export {
   type TakeBackOptions,
   type TransactionCollection,
   type TupleKey,
-  type TypedCollectionFactory,
   takeBackStep,
   textOfField,
   textOfValue,
@@ -122,17 +116,9 @@ export {
   valueOfTypedJson,
   type WatchOptions,
   type Where,
-  type WholeCollectionFactory,
-  type WholeCollectionOptions,
-  type WholeIndexOptions,
-  type WholeIndexRange,
-  type WholeIndexScan,
-  type WholeIndexValue,
-  type WholeMigrationSteps,
   whereOfTexts,
 } from '@flotilla/collection';
 export {
-  type ClearableQueue,
   type FailedJob,
   type FailedRange,
   type Job,
@@ -160,15 +146,10 @@ export {
   surveyEachQueue,
   surveyQueues,
   type TransactionQueue,
-  type WholeFailedJob,
-  type WholeQueue,
-  type WholeQueueCalls,
-  type WholeQueueFactory,
   type WorkOptions,
 } from '@flotilla/queue';
 export {
   type BeginOptions,
-  type Collection,
   type DataInput,
   type DataOf,
   defaultTransactionConfig,
@@ -215,7 +196,6 @@ export { type AbortResult, LockDiagnostics } from './lock-diagnostics/lock-diagn
 export type { HoldingTransaction, LockReport } from './lock-diagnostics/lock-report.ts';
 export { unknownTimeText } from './past-snapshot.ts';
 export { type PurgeOptions, type PurgeResult, purge } from './purge.ts';
-export type { IndexingClient, WholeCollectionCalls, WholeTransactionClient } from './released.ts';
 export { collectionSizes, createTransactionClient, type TransactionClient } from './transaction-client.ts';
 export type { JoinCalls, SnapshotOptions, TransactionClientOptions, TransactionOptions } from './transaction-runner.ts';
 export { repeatVersionCollection, type VersionCollectionOptions } from './version-collection.ts';

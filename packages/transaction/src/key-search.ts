@@ -1,5 +1,5 @@
 import { isReservedKey } from '@flotilla/region';
-import type { WholeTransactionClient } from './released.ts';
+import type { TransactionClient } from './transaction-client.ts';
 
 /** Where a key exists. */
 export interface KeyPlaces {
@@ -22,7 +22,7 @@ const maxCollections = 64;
 
 /** Looks for a key in transactions and collections, for the hints of tools. What cannot be read is left out, so this never rejects. */
 export async function searchKey(
-  client: Pick<WholeTransactionClient<Uint8Array>, 'collection' | 'collections' | 'snapshot'>,
+  client: Pick<TransactionClient<Uint8Array>, 'collection' | 'collections' | 'snapshot'>,
   key: Uint8Array,
   { includes = () => true, signal }: KeySearchOptions,
 ): Promise<KeyPlaces> {

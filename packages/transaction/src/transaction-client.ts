@@ -4,6 +4,7 @@ import {
   type ChangesOptions,
   type CollectionCallOptions,
   type CollectionDependencies,
+  type CollectionFactory,
   type CollectionOptions,
   CollectionShape,
   type CollectionSize,
@@ -21,7 +22,6 @@ import {
   refuseInClosures,
   removeRetiredRows,
   type Snapshot,
-  type TypedCollectionFactory,
   UpdateLines,
 } from '@flotilla/collection';
 import {
@@ -78,7 +78,7 @@ export interface TransactionClient<Data> extends MigrationCalls {
   /** A view of the cluster as it is now, or was. A view blocks nobody, never conflicts, and need not be closed; `await using` ends it early. */
   snapshot(options?: SnapshotOptions): Promise<Snapshot<Data> & AsyncDisposable>;
   /** A named set of keys. This makes no call. @throws {TransactionError} with code `invalidArgument`. */
-  readonly collection: TypedCollectionFactory;
+  readonly collection: CollectionFactory;
   /** The names of the collections that hold keys, in ascending order. */
   collections(options?: CollectionCallOptions): Promise<string[]>;
   /** The names of the collections that have or had an index, whether or not they hold keys. */
@@ -124,7 +124,7 @@ const ofProgram: RunPlan = { weight: transactionWeight, isOfProgram: true };
 class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCalls, ChangeCalls {
   readonly collection = ((name: string, options?: CollectionOptions & { readonly indexes?: unknown }) => {
     return new RoutedCollection(new CollectionShape(name, options), this.#entries, options?.indexes);
-  }) as TypedCollectionFactory;
+  }) as CollectionFactory;
   readonly queue = ((name: string, options?: QueueOptions) =>
     new StoredQueue(name, options, this.#queues)) as QueueFactory;
   readonly changes = ((ranges: unknown, options?: ChangesOptions) =>

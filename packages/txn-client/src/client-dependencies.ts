@@ -45,8 +45,6 @@ export interface CommitBasis {
   readonly mayHaveFound?: ((key: Uint8Array) => boolean) | undefined;
   /** An entry as the snapshot has it, if the transaction has read the entry and still has it. */
   readonly foundEntry?: ((key: Uint8Array) => BytePair | undefined) | undefined;
-  /** @deprecated Always false. */
-  readonly hasRowPreconditions: boolean;
 }
 
 /** What a commit needs to keep the indexes of collections true. */

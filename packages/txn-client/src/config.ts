@@ -30,8 +30,6 @@ export interface TransactionConfig {
   readonly onePhaseCommit: boolean;
   /** Whether leaders fetch timestamps in the client's place, which saves calls a round trip; true unless given. */
   readonly leaderTimestamps?: boolean | undefined;
-  /** @deprecated Ignored. */
-  readonly reserveAtConflictPercent?: number | undefined;
   /** Pairs that one request of a scan asks for. */
   readonly scanPagePairs: number;
   /** Once its caller has taken this many pairs, a scan reads one page ahead; 1,024 unless given. */
@@ -87,13 +85,7 @@ export function routingConfigOf(partial: Partial<RawClientConfig> = {}): RawClie
 const refuse = (violations: readonly string[]) => new TransactionConfigError(violations);
 
 function violationsOf(config: TransactionConfig): string[] {
-  const {
-    leaderTimestamps = true,
-    maxAsyncCommitKeys,
-    onePhaseCommit,
-    reserveAtConflictPercent = 0,
-    ...numbers
-  } = config;
+  const { leaderTimestamps = true, maxAsyncCommitKeys, onePhaseCommit, ...numbers } = config;
   const violations = wholeNumberViolations({
     ...numbers,
     scanAheadAfterPairs: numbers.scanAheadAfterPairs ?? 1,
@@ -102,9 +94,6 @@ function violationsOf(config: TransactionConfig): string[] {
   if (typeof leaderTimestamps !== 'boolean') violations.push('leaderTimestamps: must be true or false');
   if (!Number.isSafeInteger(maxAsyncCommitKeys) || maxAsyncCommitKeys < 0) {
     violations.push('maxAsyncCommitKeys: must be a whole number of at least 0');
-  }
-  if (!Number.isSafeInteger(reserveAtConflictPercent) || reserveAtConflictPercent < 0) {
-    violations.push('reserveAtConflictPercent: must be a whole number of at least 0');
   }
   if (numbers.retryMaxMs < numbers.retryInitialMs) violations.push('retryMaxMs: must be at least retryInitialMs');
   return violations;

@@ -60,7 +60,6 @@ export type { ByteRange } from './range-scan.ts';
 export { readInParts } from './read-in-parts.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 export { RegionRequests } from './region-requests.ts';
-export { type Collection, Contention, FirstReads, Reservation, Retries, type WriteName } from './released.ts';
 export { hasFeature, requireFeature } from './required-feature.ts';
 export { isRestoring } from './restore-mark.ts';
 export { type RetryPermit, RetryQueue } from './retry-queue.ts';

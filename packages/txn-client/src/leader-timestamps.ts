@@ -106,31 +106,6 @@ export class LeaderTimestamps {
     this.#range = undefined;
   }
 
-  /** @deprecated The same as `takeWriteId`. */
-  takeName(): WriteId | undefined {
-    return this.takeWriteId();
-  }
-
-  /** @deprecated The same as `takeWriteIdFor`. */
-  takeNameFor(key: Uint8Array): WriteId | undefined {
-    return this.takeWriteIdFor(key);
-  }
-
-  /** @deprecated The same as `hasWriteId`. */
-  get hasName(): boolean {
-    return this.hasWriteId;
-  }
-
-  /** @deprecated The same as `areWriteIdsInUse`. */
-  get areNamesInUse(): boolean {
-    return this.areWriteIdsInUse;
-  }
-
-  /** @deprecated The same as `dropWriteIds`. */
-  dropNames(): void {
-    this.dropWriteIds();
-  }
-
   get #nowMs(): number {
     return this.#runtime.clock.monotonicMs();
   }

@@ -28,8 +28,6 @@ export interface WaitingTransaction {
   readonly start: bigint;
   /** `undefined` while it has locked nothing: then nobody can wait for it. */
   readonly primary: Uint8Array | undefined;
-  /** @deprecated Ignored. */
-  readonly hasLost?: () => boolean;
 }
 
 /** Waits until a lock goes, or a little while; tells whether to look at the key again, or at the lock's transaction. */

@@ -97,7 +97,7 @@ export class PatchCommit {
       return keys.map(keyText).map((name) => (this.#locked.has(name) ? this.#locked.get(name) : found[next++]));
     };
     const getPair = async (key: Uint8Array, time: CallTime) => (await getPairs([key], () => time))[0];
-    return { reader: { getPair, getPairs }, preconditions: undefined, hasRowPreconditions: false };
+    return { reader: { getPair, getPairs }, preconditions: undefined };
   }
 
   /** The put that has followed such patches conflicts with any later commit, so the snapshot has the value that they would have found. */

@@ -114,17 +114,6 @@ export class ReadSet {
     return this.#scans.map(({ range }) => range);
   }
 
-  /** @deprecated Use `validateFor`. From the second round on, an older transaction goes first. */
-  validate(
-    start: bigint,
-    { commit, round }: { readonly commit: bigint; readonly round: number },
-    deps: ClientDependencies,
-    time: CallTime,
-  ): Promise<void> {
-    const goesBefore = (other: bigint) => round <= 1 || start < other;
-    return this.validateFor({ start, commit, goesBefore, givesWay: false }, deps, time);
-  }
-
   /**
    * Checks that everything read at `start` is unchanged at `commit`, and that no write to it can still commit before `commit`.
    *

@@ -55,8 +55,6 @@ export interface ViewOptions {
   readonly writes?: WriteBuffer | undefined;
   /** Takes note of what is read. */
   readonly reads?: ReadSet | undefined;
-  /** @deprecated Ignored. */
-  readonly found?: unknown;
   /** Runs what may fail. */
   readonly guard: <T>(work: () => Promise<T>) => Promise<T>;
 }
@@ -237,11 +235,6 @@ export class ViewReader<Data> implements ReadView<Data> {
   /** The reader's own writes; a snapshot has none. */
   get ownWrites(): WriteBuffer | undefined {
     return this.#options.writes;
-  }
-
-  /** @deprecated The key of the first get that went to a store. Kept for programs written against 0.5. */
-  get firstKey(): Uint8Array | undefined {
-    return this.#reader.firstKey;
   }
 
   /** An entry as the snapshot has it, if this reader has read the entry and still has it. */

@@ -1,4 +1,3 @@
-import { types } from 'node:util';
 import { currentCall, during } from '@flotilla/client';
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyBefore } from '@flotilla/region';
@@ -52,8 +51,6 @@ export interface OwnLocks {
  * or a scan has found out about a lock does not count for the next one.
  */
 export class SnapshotReader {
-  /** The key of the first get. */
-  firstKey: Uint8Array | undefined;
   /** Whether the program has ended the snapshot, whose versions are then no longer held. */
   isEnded = false;
   readonly memory: ReadMemory = new ReadMemory();
@@ -134,7 +131,6 @@ export class SnapshotReader {
   /** The pairs of keys, in their order. A long list is read in parts, each of which gets its time from `timeOfPart`. */
   async getPairs(keys: readonly Uint8Array[], timeOfPart: () => CallTime): Promise<(BytePair | undefined)[]> {
     const pairs = new Array<BytePair | undefined>(keys.length);
-    this.firstKey ??= keys[0];
     for (let from = 0; from < keys.length; from += maxBatchGets) {
       const part = keys.length <= maxBatchGets ? keys : keys.slice(from, from + maxBatchGets);
       const time = timeOfPart();
@@ -277,12 +273,6 @@ export class SnapshotReader {
     await Promise.all(
       byTransaction(locks).map((own) => asLockWait(own[0], this.#deps, time, this.#pass(own, time, passed))),
     );
-  }
-
-  /** @deprecated Use `memory.takeAhead`. Kept for programs written against 0.6. */
-  takeFollowed(key: Uint8Array): BytePair | undefined {
-    const pair = this.memory.takeAhead(key);
-    return types.isPromise(pair) ? undefined : pair;
   }
 
   /** The first `limit` pairs of a range, if they have come with the timestamp and are all that a `scan` for so many would give. */

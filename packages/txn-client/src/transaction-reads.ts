@@ -157,7 +157,6 @@ export class TransactionReads<Data> {
       preconditions: mayAssume ? this.ensurePreconditions() : undefined,
       mayHaveFound: () => this.#view?.hasFoundOthers === true,
       foundEntry: (key) => this.#view?.foundEntry(key),
-      hasRowPreconditions: false,
     };
   }
 

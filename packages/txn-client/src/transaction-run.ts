@@ -1,4 +1,3 @@
-import type { AdmittedCall } from '@flotilla/client/routing';
 import type { BeginOptions } from './begin-options.ts';
 import { CallTime } from './call-time.ts';
 import type { Claim } from './claim.ts';
@@ -8,7 +7,6 @@ import { abortedByOperator } from './contention-errors.ts';
 import { HeldLocks } from './held-locks.ts';
 import { OpenCalls } from './open-calls.ts';
 import { PatchBuffer } from './patch-buffer.ts';
-import type { Reservation } from './released.ts';
 import { TransactionError } from './transaction-error.ts';
 import { assertTransition, hasEnded, type TransactionState } from './transaction-state.ts';
 import { WriteBuffer } from './write-buffer.ts';
@@ -41,10 +39,6 @@ export interface Beginning {
   readonly mayAssume?: boolean | undefined;
   /** The claim under which the transaction runs again. */
   readonly claim?: Claim | undefined;
-  /** @deprecated Ignored. */
-  readonly reservation?: Reservation | undefined;
-  /** @deprecated Ignored. */
-  readonly admitted?: AdmittedCall | undefined;
 }
 
 /**

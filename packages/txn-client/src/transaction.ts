@@ -180,11 +180,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     });
   }
 
-  /** @deprecated Use `getForUpdate`. Kept for programs written against 0.5. */
-  async lockAhead(keys: readonly Uint8Array[]): Promise<void> {
-    for (const key of keys) await this.#readForUpdate([key], {}, false);
-  }
-
   commit(): Promise<void> {
     const committing = this.#end.commit(() => this.isWriting);
     return during('commit', committing);
@@ -224,11 +219,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   get hasRead(): boolean {
     return this.#reads.hasRead;
-  }
-
-  /** @deprecated The key of the first get that went to a store. Kept for programs written against 0.5. */
-  get firstKey(): Uint8Array | undefined {
-    return this.#reads.usedView?.firstKey;
   }
 
   /** The error with which the transaction has failed. */

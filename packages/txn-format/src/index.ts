@@ -8,8 +8,6 @@ export {
   physicalMsIn,
   physicalOf,
   physicalPartOf,
-  tickOf,
-  ticksIn,
   timeOf,
   timestampAfter,
   timestampIn,
@@ -102,7 +100,6 @@ export { absentReason, applyPatch, isPatchPath, type Patch, type PatchRefusal, t
 export { isUnknownForm, packPatches, patchStored, type SentPatch, unpackPatches } from './patches/stored-patch.ts';
 export { queueCollectionPrefix } from './queue-name.ts';
 export { maxBatchGets, maxBatchScans } from './read-batch.ts';
-export { type Ruling, stamped } from './released.ts';
 export { type Ordering, rowAsJson, type SortedRow, type SortField, sortedRowRule } from './rows/best-rows.ts';
 export { type Condition, ConditionBudget, decodeCondition, encodeCondition } from './rows/condition.ts';
 export {

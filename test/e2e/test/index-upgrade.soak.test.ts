@@ -63,7 +63,7 @@ test('a client of 0.4 reads beside an index of a new kind, and is refused by its
 
 test('a client of 0.4 takes no step of a schema change beside an index of a new kind', async (context) => {
   const { cluster, newer, older } = await mixedClients(context);
-  const begin = (name: string, options: present.WholeIndexOptions) => {
+  const begin = (name: string, options: present.IndexOptions) => {
     const giveUp = new AbortController();
     const building = newer.issues.createIndex(name, {
       ...options,

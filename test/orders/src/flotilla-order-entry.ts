@@ -1,4 +1,4 @@
-import type { IndexedCollection, IndexingClient, WholeCollectionCalls } from '@flotilla/transaction';
+import type { Collection, JoinCalls, TransactionClient } from '@flotilla/transaction';
 import { findInconsistencies, type OrdersState } from './consistency.ts';
 import type { OrdersLedger } from './ledger.ts';
 import type { OrderEntry } from './order-entry.ts';
@@ -17,7 +17,7 @@ import {
 } from './tables.ts';
 
 /** The calls that the application needs of a `Database`, or of a client of transactions. */
-export type OrdersDatabase = Pick<IndexingClient<unknown>, 'collection' | 'transaction' | 'snapshot'>;
+export type OrdersDatabase = Pick<TransactionClient<unknown>, 'collection' | 'transaction' | 'snapshot'>;
 
 /** The values of the tables as they are stored. */
 interface Stored extends Omit<Values, 'district' | 'warehouse'> {
@@ -41,12 +41,12 @@ const patience = { timeoutMs: 120_000 };
  */
 export class FlotillaOrderEntry implements OrderEntry {
   runs = 0;
-  readonly tables: { readonly [Name in Table]: IndexedCollection<Stored[Name], Keys[Name]> };
-  readonly history: IndexedCollection<PaymentRow>;
+  readonly tables: { readonly [Name in Table]: Collection<Stored[Name], Keys[Name]> };
+  readonly history: Collection<PaymentRow>;
   /** The `ytd` of each warehouse and district. */
-  readonly #totals: IndexedCollection<number, Keys['warehouse' | 'district']>;
+  readonly #totals: Collection<number, Keys['warehouse' | 'district']>;
   /** The `next` of each district. */
-  readonly #nextOrders: IndexedCollection<number, Keys['district']>;
+  readonly #nextOrders: Collection<number, Keys['district']>;
   readonly #database: OrdersDatabase;
   readonly #size: OrdersSize;
 
@@ -189,7 +189,7 @@ export class FlotillaOrderEntry implements OrderEntry {
     };
   }
 
-  #transact<Result>(body: (tx: WholeCollectionCalls) => Promise<Result>): Promise<Result> {
+  #transact<Result>(body: (tx: JoinCalls) => Promise<Result>): Promise<Result> {
     return this.#database.transaction((tx) => {
       this.runs += 1;
       return body(tx);
@@ -214,12 +214,7 @@ export class FlotillaOrderEntry implements OrderEntry {
     await this.tables[table].batch(puts, patience);
   }
 
-  async #findCustomer(
-    tx: WholeCollectionCalls,
-    w: number,
-    d: number,
-    choice: CustomerChoice,
-  ): Promise<Row<'customer'>> {
+  async #findCustomer(tx: JoinCalls, w: number, d: number, choice: CustomerChoice): Promise<Row<'customer'>> {
     const customers = tx.in(this.tables.customer);
     const found =
       'c' in choice
@@ -228,7 +223,7 @@ export class FlotillaOrderEntry implements OrderEntry {
     return present(found, 'a customer');
   }
 
-  async #deliver(tx: WholeCollectionCalls, w: number, d: number, carrier: number): Promise<void> {
+  async #deliver(tx: JoinCalls, w: number, d: number, carrier: number): Promise<void> {
     const { customer, line, orders, undelivered } = this.tables;
     const [oldest] = await listOf(tx.in(undelivered).scan({ prefix: [w, d], limit: 1 }));
     if (oldest === undefined) return;

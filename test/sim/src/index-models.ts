@@ -1,4 +1,4 @@
-import type { WholeIndexOptions } from '@flotilla/transaction';
+import type { IndexOptions } from '@flotilla/transaction';
 
 /** A value with fields that indexes use. */
 export interface User {
@@ -11,7 +11,7 @@ export interface User {
 /** An index, and what it has to hold. */
 export interface IndexModel {
   readonly name: string;
-  readonly options: WholeIndexOptions<User>;
+  readonly options: IndexOptions<User>;
   /** The distinct fields of a user's rows, as texts that sort in the order of the index. */
   rowsOf(user: User): readonly string[];
   /** The first field of a user's rows as a lookup names it, and as those texts begin when a space follows them. */

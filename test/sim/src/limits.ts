@@ -34,10 +34,7 @@ const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
 };
 
 const transaction: {
-  readonly [Name in keyof Omit<
-    TransactionLimits,
-    'reservedBytes' | 'rowFilters' | 'rowFilterBytes' | 'rowsBeforeFilter' | 'rowsReadForFilter'
-  >]: Choices;
+  readonly [Name in keyof TransactionLimits]: Choices;
 } = {
   knownKeys: { off: 0, tiny: [1, 2, 6] },
   knownLocks: { tiny: [1, 2] },

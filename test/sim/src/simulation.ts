@@ -17,7 +17,7 @@ import {
   type TestNode,
   type Verdict,
 } from '@flotilla/test-harness';
-import { queueCollectionPrefix, TransactionError, userKeyOf, type WholeTransactionClient } from '@flotilla/transaction';
+import { queueCollectionPrefix, type TransactionClient, TransactionError, userKeyOf } from '@flotilla/transaction';
 import type { Ambushes } from './ambushes.ts';
 import { bank } from './bank.ts';
 import { createFaultContext } from './create-fault-context.ts';
@@ -364,7 +364,7 @@ class Simulation {
 
 /** Writes one key, again while nobody can tell whether the transaction took effect. */
 async function putForCertain(
-  transactions: WholeTransactionClient<Uint8Array>,
+  transactions: TransactionClient<Uint8Array>,
   key: Uint8Array,
   value: Uint8Array,
 ): Promise<void> {

@@ -2,7 +2,7 @@ import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
 import { type kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import type { Random, SimulatedRuntime } from '@flotilla/runtime';
 import type { TestCluster } from '@flotilla/test-harness';
-import type { ChangeCalls, IndexingClient, QueueCalls } from '@flotilla/transaction';
+import type { ChangeCalls, QueueCalls, TransactionClient } from '@flotilla/transaction';
 import type { TxnAnswers } from './txn-answers.ts';
 
 /** The surroundings of a client's process. */
@@ -17,7 +17,7 @@ export interface LifeOptions {
  * for longer than its locks live; and some of its requests to lock keys come late, or once more.
  */
 export class Life {
-  readonly client: IndexingClient<Uint8Array> & QueueCalls & ChangeCalls;
+  readonly client: TransactionClient<Uint8Array> & QueueCalls & ChangeCalls;
   readonly died: Promise<void>;
   readonly runtime: SimulatedRuntime;
   /** Whether the process stands still now and then. */

@@ -208,7 +208,6 @@ function checkFiles(tree: Tree): Violation[] {
 function checkRelative(path: string, directory: string, specifier: string, line: number): Violation[] {
   const target = new URL(specifier, `file:///${path}`).pathname.slice(1);
   if (!target.startsWith(`${directory}/`)) return [{ path, line, message: `reaches out of its package: ${specifier}` }];
-  if (/(^|\/)(index|internal)\.ts$/.test(specifier))
-    return [{ path, line, message: 'imports an index; import the file itself' }];
+  if (/(^|\/)index\.ts$/.test(specifier)) return [{ path, line, message: 'imports an index; import the file itself' }];
   return [];
 }

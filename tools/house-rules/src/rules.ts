@@ -6,7 +6,6 @@ import { librariesRule } from './libraries.ts';
 import { linksRule } from './links.ts';
 import { mapRule } from './map.ts';
 import { namesRule } from './names.ts';
-import { oldFormsRule } from './old-forms.ts';
 import { pausesRule } from './pauses.ts';
 import { platformsRule } from './platforms.ts';
 import { realmsRule } from './realms.ts';
@@ -20,7 +19,6 @@ export const rules: readonly Rule[] = [
   librariesRule,
   namesRule,
   indexFilesRule,
-  oldFormsRule,
   docCommentsRule,
   seamsRule,
   realmsRule,

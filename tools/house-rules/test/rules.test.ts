@@ -326,21 +326,3 @@ describe('pauses', () => {
     expect(linesOf('a();\n', 'packages/runtime/src/retry.ts')).toEqual([0]);
   });
 });
-
-describe('old forms', () => {
-  const indexes = [
-    source("export { type Old } from './released.ts';\nexport { a } from './a.ts';", 'packages/runtime/src/index.ts'),
-    source("export type { Old as Former } from '@flotilla/runtime';", 'packages/raft/src/index.ts'),
-  ];
-
-  it.each([
-    ["import type { Old } from './released.ts';", 1],
-    ["import * as old from '../released.ts';", 1],
-    ["import { a, type Old as Other } from '@flotilla/runtime';", 1],
-    ["export type { Former } from '@flotilla/raft';", 1],
-    ["import type { Old } from '@flotilla/runtime';", 0],
-  ])('judges %s in the product, and allows it in tests', (text, count) => {
-    expect(check('old forms', [...indexes, source(text)])).toHaveLength(count);
-    expect(check('old forms', [...indexes, source(text, 'packages/raft/test/log.test.ts')])).toEqual([]);
-  });
-});

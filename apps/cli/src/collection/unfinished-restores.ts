@@ -1,6 +1,6 @@
 // A collection is restored in many transactions. From before the first to after the last, it has an entry in the collection
 // `restores:unfinished`. That entry tells people that the collection is not whole, and lets the same restore go on.
-import type { IndexedCollection, TransactionClient } from '@flotilla/transaction';
+import type { Collection, TransactionClient } from '@flotilla/transaction';
 import type { CommandContext } from '../command-context.ts';
 
 /** The name of the collection of unfinished restores. Its keys are the names of their targets. */
@@ -17,7 +17,7 @@ export interface RestoreOrigin {
 }
 
 /** The restores that have begun and not ended. */
-export function unfinishedRestores(client: TransactionClient<Uint8Array>): IndexedCollection<RestoreOrigin> {
+export function unfinishedRestores(client: TransactionClient<Uint8Array>): Collection<RestoreOrigin> {
   return client.collection<RestoreOrigin>(unfinishedName);
 }
 

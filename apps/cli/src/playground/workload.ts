@@ -1,13 +1,13 @@
 import type { PlaygroundOrder, PlaygroundWorkload } from '@flotilla/console';
 import { type Runtime, repeat } from '@flotilla/runtime';
-import type { KeyCollection } from '@flotilla/transaction';
+import type { Collection } from '@flotilla/transaction';
 import { describeFailure } from '../failure.ts';
 import { PauseLog } from './pause-log.ts';
 
 /** The dependencies of a {@link Workload}. */
 export interface WorkloadOptions {
   /** Gives the collection to write to; called again after it has failed. */
-  readonly open: (signal: AbortSignal) => Promise<Pick<KeyCollection<number, string>, 'put' | 'scan'>>;
+  readonly open: (signal: AbortSignal) => Promise<Pick<Collection<number, string>, 'put' | 'scan'>>;
   /** Called regularly while the workload runs, and when it starts or stops. */
   readonly onNews: () => void;
   readonly runtime: Runtime;

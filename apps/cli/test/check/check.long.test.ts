@@ -25,7 +25,7 @@ import { metapb, raft_serverpb } from '@flotilla/protocol';
 import { readStoredReplicas } from '@flotilla/raftstore';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { createLocalStore } from '@flotilla/server/local-store';
-import { clusterKeyOf, createTransactionClient, type KeyCollection, versionKeyOf } from '@flotilla/transaction';
+import { type Collection, clusterKeyOf, createTransactionClient, versionKeyOf } from '@flotilla/transaction';
 import { openTransactionStore } from '@flotilla/transaction/store';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { CommandBench } from '../run-command.ts';
@@ -211,7 +211,7 @@ it.each([
   },
 );
 
-function withOrders<T>(work: (orders: KeyCollection) => Promise<T>): Promise<T> {
+function withOrders<T>(work: (orders: Collection) => Promise<T>): Promise<T> {
   return withStore(directory, async (_, { schedulerClient, store }) => {
     const transactions = openTransactionStore({ store, schedulerClient, runtime });
     const localStore = createLocalStore(store, undefined, transactions);

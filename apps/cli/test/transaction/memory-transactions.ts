@@ -3,12 +3,12 @@ import { MemorySnapshotDirectory, openRaftStore } from '@flotilla/raftstore';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { MockScheduler } from '@flotilla/scheduler-client';
 import { createLocalStore } from '@flotilla/server/local-store';
-import { createTransactionClient, type IndexingClient, type QueueCalls } from '@flotilla/transaction';
+import { createTransactionClient, type QueueCalls, type TransactionClient } from '@flotilla/transaction';
 import { openTransactionStore } from '@flotilla/transaction/store';
 
 /** Transactions over a real store in memory. */
 export async function openMemoryTransactions(): Promise<{
-  readonly client: IndexingClient<Uint8Array> & QueueCalls;
+  readonly client: TransactionClient<Uint8Array> & QueueCalls;
   readonly close: () => Promise<void>;
 }> {
   const runtime = createSystemRuntime({ logger: silentLogger });

@@ -7,24 +7,8 @@ export class AdmittedCall {
   waitedMs = 0;
   /** May be set by the call's work, to choose the error of a failure. */
   explainer: { explainFailure(error: unknown, waitedMs: number): unknown } | undefined;
-  /** @deprecated Never set. */
-  declare admittedAtMs: number | undefined;
 
   constructor(weight: number) {
     this.weight = weight;
-  }
-
-  /** @deprecated Does nothing, since a call's requests count by themselves. */
-  beginStep(): void {}
-
-  /** @deprecated Does nothing. */
-  endStep(): void {}
-
-  /** @deprecated Only calls the function. */
-  async runFunction<Argument, Result>(
-    given: (argument: Argument) => Result | Promise<Result>,
-    argument: Argument,
-  ): Promise<Result> {
-    return given(argument);
   }
 }

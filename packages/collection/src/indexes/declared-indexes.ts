@@ -88,7 +88,7 @@ type Equals<Fields extends Parts> = Fields extends readonly []
 
 type Place<Fields extends Parts, Key> = First<Limits<Fields>> | readonly [...Limits<Fields>, Key] | undefined;
 
-/** The bounds of `WholeIndexRange`, for an index with these fields. */
+/** The bounds of `IndexRange`, for an index with these fields. */
 type DeclaredRange<Fields extends Parts, Key> = Selection<Fields> & {
   readonly prefix?: First<Fields> | Extract<Limit<Fields[0]>, string>;
   readonly start?: Place<Fields, Key>;
@@ -100,7 +100,7 @@ type DeclaredScan<Fields extends Parts, Key> = DeclaredRange<Fields, Key> &
   Pick<PageOptions<unknown>, 'limit' | 'reverse'>;
 
 /**
- * The lookups of `Index` and `IndexQueries`, for an index with these fields. Each call with `where` has two overloads: only then does the
+ * The calls of `IndexLookups`, for an index with these fields. Each call with `where` has two overloads: only then does the
  * compiler leave `Same` out when it compares, so that a declared index fits the type of any index.
  */
 export interface DeclaredLookups<Value, Key, Fields extends Parts, Options>

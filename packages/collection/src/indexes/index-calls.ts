@@ -8,10 +8,7 @@ import type { ElementPath, IndexPart, IndexPath, IndexWhere } from './index-path
 export type { IndexPart, IndexPath } from './index-paths.ts';
 
 /** The fields of an index in their order, or a single one by itself. Only a field with `nulls` can be null. */
-export type WholeIndexValue = IndexPart | null | readonly (IndexPart | null)[];
-
-/** A `WholeIndexValue` without null. */
-export type IndexValue = IndexPart | readonly IndexPart[];
+export type IndexValue = IndexPart | null | readonly (IndexPart | null)[];
 
 /** How an index holds a field, apart from `each`. */
 interface FieldOptions {
@@ -91,84 +88,73 @@ export interface IndexCheck<Key = string> {
 }
 
 /** A bound may have fewer parts than the index has fields. After all fields it may have an entry's key, to page among equal fields. */
-export type WholeIndexBound<Key> = WholeIndexValue | readonly [...(IndexPart | null)[], Key];
+export type IndexBound<Key> = IndexValue | readonly [...(IndexPart | null)[], Key];
 
 /** The entries of an index that lie within all given bounds. `start`, `after` and `end` go by the order of the index, and repeat the fields of `equals`. */
-export interface WholeIndexRange<Key = string> extends Comparisons<IndexPart | null> {
+export interface IndexRange<Key = string> extends Comparisons<IndexPart | null> {
   /** The whole first fields. This is safe for what comes from a request: `undefined`, `{}` and `[]` are refused. */
-  readonly equals?: WholeIndexValue;
+  readonly equals?: IndexValue;
   /** The first fields. An array matches whole fields, and a string by itself the beginning of the first field. */
-  readonly prefix?: WholeIndexValue;
+  readonly prefix?: IndexValue;
   /** The lowest fields, included. */
-  readonly start?: WholeIndexBound<Key> | undefined;
+  readonly start?: IndexBound<Key> | undefined;
   /** The lowest fields, excluded. */
-  readonly after?: WholeIndexBound<Key> | undefined;
+  readonly after?: IndexBound<Key> | undefined;
   /** The highest fields, excluded. */
-  readonly end?: WholeIndexBound<Key> | undefined;
+  readonly end?: IndexBound<Key> | undefined;
 }
 
 /** Which entries a scan of an index gives. */
-export interface WholeIndexScan<Key = string> extends WholeIndexRange<Key> {
+export interface IndexScan<Key = string> extends IndexRange<Key> {
   readonly limit?: number | undefined;
   /** Reads the same range in descending order. */
   readonly reverse?: boolean | undefined;
 }
 
-type IndexBound<Key> = IndexValue | readonly [...IndexPart[], Key];
-
-/** A `WholeIndexRange` whose bounds have no null. */
-export interface IndexRange<Key = string> extends WholeIndexRange<Key> {
-  readonly prefix?: IndexValue;
-  readonly start?: IndexBound<Key> | undefined;
-  readonly after?: IndexBound<Key> | undefined;
-  readonly end?: IndexBound<Key> | undefined;
-}
-
-/** A `WholeIndexScan` whose bounds have no null. */
-export interface IndexScan<Key = string> extends IndexRange<Key>, Pick<WholeIndexScan<Key>, 'limit' | 'reverse'> {}
-
-/** Looks entries up by an index. Each call reads one snapshot. `Options` are those of a collection's calls, and none in a transaction. `Database.Index` has all calls. */
-export interface Index<Value = unknown, Key = string, Options = ReadOptions> {
+/** The lookups without `where`. They are overloads of their own, so that they stay independent of the type of the values. */
+export interface IndexBase<Value, Key, Options> {
   /** The value of the entry with these fields. Among several, that of the lowest key. */
-  get(fields: WholeIndexValue, options?: Options): Promise<Value | undefined>;
-  getEntry(fields: WholeIndexValue, options?: Options): Promise<Entry<Value, Key> | undefined>;
+  get(fields: IndexValue, options?: Options): Promise<Value | undefined>;
+  getEntry(fields: IndexValue, options?: Options): Promise<Entry<Value, Key> | undefined>;
   /** The number of entries that have these first fields, or lie in a range. */
-  count(
-    range?: WholeIndexValue | (IndexRange<Key> & Options) | (WholeIndexRange<Key> & Options),
-    options?: Options,
-  ): Promise<number>;
+  count(range?: IndexValue | (IndexRange<Key> & Options), options?: Options): Promise<number>;
   /** The entries that have these first fields, or lie in a range, in the order of the index. */
-  scan(
-    range?: WholeIndexValue | (IndexScan<Key> & Options) | (WholeIndexScan<Key> & Options),
-    options?: Options,
-  ): AsyncGenerator<Entry<Value, Key>>;
+  scan(range?: IndexValue | (IndexScan<Key> & Options), options?: Options): AsyncGenerator<Entry<Value, Key>>;
   /** Some entries of a range in the order of the index, with the cursor that leads to the next ones. */
-  page(range?: WholeIndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options): Promise<Page<Value, Key>>;
+  page(range?: IndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options): Promise<Page<Value, Key>>;
 }
 
-/** What the indexes of a database have beyond `Index`, which programs may implement. */
-export interface IndexQueries<Value, Key, Options> extends AggregateCall<Value, Key, WholeIndexRange<Key>, Options> {
+/** The lookups with `where`, and `aggregate`. */
+export interface IndexQueries<Value, Key, Options> extends AggregateCall<Value, Key, IndexRange<Key>, Options> {
   count<Same = Value>(
-    range?: WholeIndexValue | (WholeIndexRange<Key> & WhereOption<Same> & Options),
+    range?: IndexValue | (IndexRange<Key> & WhereOption<Same> & Options),
     options?: Options,
   ): Promise<number>;
   scan<Same = Value>(
-    range?: WholeIndexValue | (WholeIndexScan<Key> & WhereOption<Same> & Options),
+    range?: IndexValue | (IndexScan<Key> & WhereOption<Same> & Options),
     options?: Options,
   ): AsyncGenerator<Entry<Value, Key>>;
   /** As `scan`, for the keys of the entries. */
   keys<Same = Value>(
-    range?: WholeIndexValue | (WholeIndexScan<Key> & WhereOption<Same> & Options),
+    range?: IndexValue | (IndexScan<Key> & WhereOption<Same> & Options),
     options?: Options,
   ): AsyncGenerator<Key>;
   page<Same = Value>(
-    range?: WholeIndexRange<Key> & PageOptions<Value, Key> & WhereOption<Same> & Options,
+    range?: IndexRange<Key> & PageOptions<Value, Key> & WhereOption<Same> & Options,
     options?: Options,
   ): Promise<Page<Value, Key>>;
 }
 
-/** An index outside transactions and snapshots, which can also delete. `Database.Index` has all calls. */
-export interface CollectionIndex<Value = unknown, Key = string> extends Index<Value, Key> {
+/** Looks entries up by an index, also in a transaction or a snapshot. Each call reads one snapshot. */
+export type IndexLookups<Value = unknown, Key = string, Options = Record<never, never>> = IndexQueries<
+  Value,
+  Key,
+  Options
+> &
+  IndexBase<Value, Key, Options>;
+
+/** The `clear` of an index. */
+export interface IndexClear<Key> {
   /**
    * Deletes the entries that have these first fields, or lie in a range, piece by piece, and resolves with their number. An entry that
    * leaves the range before its turn stays. After a failure another call deletes the rest. An empty or `undefined` bound is refused.
@@ -176,14 +162,11 @@ export interface CollectionIndex<Value = unknown, Key = string> extends Index<Va
   clear(
     ...args:
       | []
-      | [
-          range: WholeIndexValue | (WholeIndexRange<Key> & CollectionCallOptions),
-          options?: CollectionCallOptions | undefined,
-        ]
+      | [range: IndexValue | (IndexRange<Key> & CollectionCallOptions), options?: CollectionCallOptions | undefined]
   ): Promise<number>;
 }
 
-/** Lets the index of a transaction or a snapshot stand in for that of a collection, as it does in programs that were written before `clear`. */
+/** Lets a function that takes an `Index` also take the index of a transaction or a snapshot. */
 export interface NoClear {
   /** Only an index outside transactions and snapshots can be cleared, so a call of this does not compile. */
   clear(this: never): Promise<number>;
@@ -203,14 +186,8 @@ export interface IndexCalls<Value = unknown, Key = string> {
   indexes(options?: CollectionCallOptions): Promise<IndexInfo[]>;
   /** Compares an index with the collection. */
   checkIndex(name: string, options?: IndexWorkOptions): Promise<IndexCheck<Key>>;
-  /** The lookups of an index. This makes no call. */
+  /** The lookups of an index, its `aggregate` and its `clear`. This makes no call. */
   by(name: string): Index<Value, Key>;
-}
-
-/** The `by` of a `ClearableCollection`. */
-export interface ClearableIndexes<Value, Key> {
-  /** The lookups of an index, and its `clear`. This makes no call. */
-  by(name: string): CollectionIndex<Value, Key>;
 }
 
 /** The `clear` of an index with `where`. */
@@ -219,19 +196,13 @@ export interface IndexClearWhere<Value, Key> {
     ...args:
       | []
       | [
-          range: WholeIndexRange<Key> & WhereOption<Same> & CollectionCallOptions,
+          range: IndexRange<Key> & WhereOption<Same> & CollectionCallOptions,
           options?: CollectionCallOptions | undefined,
         ]
   ): Promise<number>;
 }
 
-/** An index as `by` gives it outside transactions and snapshots, which programs know as `Database.Index`. */
-export type QueryableIndex<Value = unknown, Key = string> = IndexQueries<Value, Key, ReadOptions> &
+/** An index as `by` gives it outside transactions and snapshots. */
+export type Index<Value = unknown, Key = string> = IndexLookups<Value, Key, ReadOptions> &
   IndexClearWhere<Value, Key> &
-  CollectionIndex<Value, Key>;
-
-/** The `by` of a `QueryableCollection`. */
-export interface QueryableIndexes<Value, Key> {
-  /** The lookups of an index, its `aggregate` and its `clear`. This makes no call. */
-  by(name: string): QueryableIndex<Value, Key>;
-}
+  IndexClear<Key>;

@@ -14,7 +14,7 @@ import { checkOfRows, refuseMisfitOfRows } from '../rows/bound-kinds.ts';
 import { refuseInClosures } from '../running-closures.ts';
 import { checkClearRange } from './clear-range.ts';
 import { Clearing, clearSelectorOf } from './clearing.ts';
-import type { CollectionIndex, WholeIndexRange, WholeIndexValue } from './index-calls.ts';
+import type { IndexClear, IndexRange, IndexValue } from './index-calls.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
 import { IndexView, type LookupSource, pagesOf, readyIndex } from './index-view.ts';
@@ -31,19 +31,16 @@ interface Target {
 const rowsPerPage = 1_024;
 
 /** An index outside transactions and snapshots. */
-export class ClearableIndexView<Value, Key>
-  extends IndexView<Value, Key, ReadOptions>
-  implements CollectionIndex<Value, Key>
-{
+export class CollectionIndexView<Value, Key> extends IndexView<Value, Key, ReadOptions> implements IndexClear<Key> {
   readonly #shape: CollectionShape<unknown, Key>;
   readonly #name: string;
   readonly #deps: Dependencies;
 
   static {
-    refuseInClosures(ClearableIndexView.prototype, (index) => index.#deps.home, {
+    refuseInClosures(CollectionIndexView.prototype, (index) => index.#deps.home, {
       clear: 'tx.in(collection).delete(…) for each key',
     });
-    observeMethods(ClearableIndexView.prototype, indexWrites);
+    observeMethods(CollectionIndexView.prototype, indexWrites);
   }
 
   constructor(shape: CollectionShape<Value, Key>, name: string, deps: Dependencies, source: LookupSource) {
@@ -54,7 +51,7 @@ export class ClearableIndexView<Value, Key>
   }
 
   override async clear(
-    ...args: [range?: WholeIndexValue | (WholeIndexRange<Key> & Options), options?: Options | undefined]
+    ...args: [range?: IndexValue | (IndexRange<Key> & Options), options?: Options | undefined]
   ): Promise<number> {
     const bounds = args.length === 0 ? {} : checkedBounds<Key>(args[0]);
     checkOptions('clear', args[1], callOptions);
@@ -78,8 +75,8 @@ export class ClearableIndexView<Value, Key>
   }
 }
 
-function checkedBounds<Key>(given: unknown): WholeIndexRange<Key> & Options {
-  if (given !== undefined && !isRange(given)) return { equals: given as WholeIndexValue };
+function checkedBounds<Key>(given: unknown): IndexRange<Key> & Options {
+  if (given !== undefined && !isRange(given)) return { equals: given as IndexValue };
   checkClearRange(given, 'field');
   return { ...given };
 }

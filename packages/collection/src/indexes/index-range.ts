@@ -16,7 +16,7 @@ import {
   spanOfParts,
 } from '../entries/part-bounds.ts';
 import type { KindCheck } from '../rows/bound-kinds.ts';
-import type { WholeIndexRange, WholeIndexValue } from './index-calls.ts';
+import type { IndexRange, IndexValue } from './index-calls.ts';
 import { checkedFields } from './index-row.ts';
 
 /** A range of rows. */
@@ -38,15 +38,15 @@ export function isRange(argument: unknown): argument is object {
  *
  * @throws {TransactionError} with code `invalidArgument` for an `equals` that would select every entry.
  */
-export function withoutEquals<Key>(range: WholeIndexRange<Key>): WholeIndexRange<Key> {
+export function withoutEquals<Key>(range: IndexRange<Key>): IndexRange<Key> {
   const fields = equalParts(range, 'field');
   if (fields === undefined) return range;
   const { after, end, gt, gte, lt, lte, start } = range;
-  return { after, end, gt, gte, lt, lte, prefix: fields as WholeIndexValue, start };
+  return { after, end, gt, gte, lt, lte, prefix: fields as IndexValue, start };
 }
 
 /** The whole first fields in the result of `withoutEquals`. A string by itself is only the beginning of a field. */
-export function wholeFieldsOf({ prefix }: Pick<WholeIndexRange, 'prefix'>): readonly unknown[] {
+export function wholeFieldsOf({ prefix }: Pick<IndexRange, 'prefix'>): readonly unknown[] {
   return prefix === undefined || typeof prefix === 'string' ? [] : partsIn(prefix);
 }
 
@@ -59,7 +59,7 @@ export async function rowRange<Key>(
   reader: Pick<PairReader, 'readPairs'>,
   rows: IndexRows,
   shape: CollectionShape<unknown, Key>,
-  range: WholeIndexRange<Key>,
+  range: IndexRange<Key>,
   isReverse: boolean,
   prefixField: string,
 ): Promise<RowRange> {

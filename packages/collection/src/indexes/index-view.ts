@@ -18,7 +18,7 @@ import { checkOfRows } from '../rows/bound-kinds.ts';
 import { aggregateKeys, selectedPairs } from '../rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from '../rows/where.ts';
 import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
-import type { Index, IndexQueries, WholeIndexRange, WholeIndexScan, WholeIndexValue } from './index-calls.ts';
+import type { IndexLookups, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
 import { isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
 import { checkedFields } from './index-row.ts';
@@ -195,7 +195,7 @@ function givenIn(call: string, args: readonly unknown[]): unknown {
 }
 
 /** The lookups of one index, in new snapshots or in that of a transaction. */
-export class IndexView<Value, Key, Options> implements Index<Value, Key, Options>, IndexQueries<Value, Key, Options> {
+export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, Options> {
   readonly #shape: CollectionShape<Value, Key>;
   readonly #name: string;
   readonly #source: LookupSource;
@@ -214,25 +214,23 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     this.#knownAs = `${name.length} ${name}${shape.name}`;
   }
 
-  async get(fields: WholeIndexValue, options?: Options): Promise<Value | undefined> {
+  async get(fields: IndexValue, options?: Options): Promise<Value | undefined> {
     const pair = await this.#admitFind('get', fields, options);
     if (pair === undefined) await this.#checkMiss('get', fields, options);
     return pair && this.#shape.valueIn(pair);
   }
 
-  async getEntry(fields: WholeIndexValue, options?: Options): Promise<Entry<Value, Key> | undefined> {
+  async getEntry(fields: IndexValue, options?: Options): Promise<Entry<Value, Key> | undefined> {
     const pair = await this.#admitFind('getEntry', fields, options);
     if (pair === undefined) await this.#checkMiss('getEntry', fields, options);
     return pair && this.#shape.entryOf(pair);
   }
 
-  async count(
-    ...args: [given?: WholeIndexValue | (WholeIndexRange<Key> & Options), options?: Options]
-  ): Promise<number> {
+  async count(...args: [given?: IndexValue | (IndexRange<Key> & Options), options?: Options]): Promise<number> {
     return (await this.#aggregate('count', args, countOptions)).totals.count;
   }
 
-  async aggregate<Result>(...args: [range?: WholeIndexRange<Key> & Options, options?: Options]): Promise<Result> {
+  async aggregate<Result>(...args: [range?: IndexRange<Key> & Options, options?: Options]): Promise<Result> {
     return (await this.#aggregate('aggregate', args, totalsOptions)).result();
   }
 
@@ -281,17 +279,17 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   }
 
   scan(
-    ...args: [given?: WholeIndexValue | (WholeIndexScan<Key> & Options), options?: Options]
+    ...args: [given?: IndexValue | (IndexScan<Key> & Options), options?: Options]
   ): AsyncGenerator<Entry<Value, Key>> {
     return this.#walk('scan', args, (pair) => this.#shape.entryOf(pair));
   }
 
-  keys(...args: [given?: WholeIndexValue | (WholeIndexScan<Key> & Options), options?: Options]): AsyncGenerator<Key> {
+  keys(...args: [given?: IndexValue | (IndexScan<Key> & Options), options?: Options]): AsyncGenerator<Key> {
     return this.#walk('keys', args, ({ key }) => this.#shape.keyOf(key));
   }
 
   async page(
-    ...args: [given?: WholeIndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options]
+    ...args: [given?: IndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options]
   ): Promise<Page<Value, Key>> {
     const given = givenIn('page', args);
     const pager = new Pager<Value, Key>(isRange(given) ? given : {});
@@ -348,19 +346,19 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   }
 
   #admitRange<Result>([given, options]: CallArguments<Options>, work: () => Promise<Result>): Promise<Result> {
-    const { limit, maxStaleMs, signal, timeoutMs }: WholeIndexScan<Key> & ReadOptions = isRange(given) ? given : {};
+    const { limit, maxStaleMs, signal, timeoutMs }: IndexScan<Key> & ReadOptions = isRange(given) ? given : {};
     // Each row leads to an entry.
     return (
       this.#source.admit?.({ maxStaleMs, signal, timeoutMs, ...options }, 2 * weightOfRange(limit), work) ?? work()
     );
   }
 
-  #admitFind(call: string, given: WholeIndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {
+  #admitFind(call: string, given: IndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {
     const find = () => this.#find(call, given, options);
     return this.#source.admit?.({ ...options }, 1, find) ?? find();
   }
 
-  #checkMiss(call: string, fields: WholeIndexValue, options: Options | undefined): Promise<void> | undefined {
+  #checkMiss(call: string, fields: IndexValue, options: Options | undefined): Promise<void> | undefined {
     const rows = (this.#source.knownIndexes ?? knownThrough(this.#shape)).get(this.#knownAs)?.rows;
     if (rows === undefined || !rows.canHold(partsIn(fields))) return undefined;
     return checkOfRows(this.#shape, rows, { equals: fields }, call, { ...options })?.(false);
@@ -388,9 +386,9 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     }
   }
 
-  async #find(call: string, given: WholeIndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {
+  async #find(call: string, given: IndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {
     const fields = partsIn(given);
-    const bounds = { prefix: fields as WholeIndexValue };
+    const bounds = { prefix: fields as IndexValue };
     checkOptions(call, options, this.#source.options);
     const known = this.#source.knownIndexes?.get(this.#knownAs);
     const isLikeKnown = known?.rows.kinds.length === fields.length && known.rows.canHold(fields);
@@ -440,7 +438,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
    * so it also decides whether the bounds are wrong.
    */
   async #plan(
-    bounds: WholeIndexRange<Key>,
+    bounds: IndexRange<Key>,
     isReverse: boolean,
     prefixField: string,
     firstOf: (range: StoredRange, rows: IndexRows) => FirstScan,
@@ -468,9 +466,9 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   ) {
     const names = namesOf(known, this.#source.options);
     if (isRange(given)) checkRange(call, given, names);
-    const bounds: WholeIndexScan<Key> & ReadOptions = isRange(given)
+    const bounds: IndexScan<Key> & ReadOptions = isRange(given)
       ? { ...given }
-      : { prefix: partsIn(given) as WholeIndexValue };
+      : { prefix: partsIn(given) as IndexValue };
     const asked = withoutEquals(bounds);
     checkOptions(call, options, this.#source.options);
     const limit = checkedLimit(bounds);

@@ -17,10 +17,10 @@ import type {
   Tolerance,
 } from '@flotilla/scheduler-client';
 import {
+  type Collection,
   createTransactionClient,
   LoadReader,
   LockDiagnostics,
-  type QueryableCollection,
   type Queue,
   type QueueCalls,
   type TransactionClient,
@@ -54,7 +54,7 @@ export interface ConsoleCluster {
 }
 
 /** A collection whose keys and values are taken as they are stored. */
-export type ByteCollection = QueryableCollection<Uint8Array, Uint8Array>;
+export type ByteCollection = Collection<Uint8Array, Uint8Array>;
 
 /** The console's clients of the cluster, each opened when it is first needed. */
 export class ClusterAccess {

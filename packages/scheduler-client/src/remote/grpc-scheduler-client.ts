@@ -25,10 +25,6 @@ export interface GrpcSchedulerClientOptions {
   readonly config?: Partial<GrpcSchedulerClientConfig>;
   /** Gives up connecting. */
   readonly signal?: AbortSignal;
-  /** @deprecated Has no effect: every connection begins with frames. */
-  readonly prefersFrames?: boolean | 'atFirst' | undefined;
-  /** @deprecated Has no effect. */
-  readonly beginsOverFrames?: boolean | undefined;
   /**
    * Whether the client is a node's, whose endpoints may be stale. Any other client refuses endpoints of different clusters, and goes on with the
    * cluster that is restored or recovered from its own; its `clusterId` changes then.

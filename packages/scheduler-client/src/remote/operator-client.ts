@@ -13,8 +13,6 @@ export interface OperatorClientOptions {
   readonly runtime: Runtime;
   readonly config?: Partial<GrpcSchedulerClientConfig>;
   readonly signal?: AbortSignal;
-  /** @deprecated Has no effect: every connection begins with frames. */
-  readonly prefersFrames?: boolean | undefined;
   /** As that of `GrpcSchedulerClient.connect`. */
   readonly onUnreached?: ((error: SchedulerError) => void) | undefined;
 }

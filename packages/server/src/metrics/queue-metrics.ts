@@ -1,5 +1,5 @@
 import type { Runtime } from '@flotilla/runtime';
-import { type QueueSurvey, surveyEachQueue, type WholeQueueCalls } from '@flotilla/transaction';
+import { type QueueCalls, type QueueSurvey, surveyEachQueue } from '@flotilla/transaction';
 import { Gauge, type Registry } from 'prom-client';
 import { Collector, type CollectorOptions } from './collector.ts';
 
@@ -12,7 +12,7 @@ const states = ['waiting', 'delayed', 'active', 'failed'] as const;
 /** Adds the counts of all queues and the ages of their oldest waiting jobs to `registry`. A scrape asks nobody, and so wakes no region, unless `mayHaveQueues`. */
 export function registerQueueMetrics(
   registry: Registry,
-  client: WholeQueueCalls,
+  client: QueueCalls,
   runtime: Runtime,
   mayHaveQueues: () => Promise<boolean> = async () => true,
   limits: Pick<CollectorOptions, 'signal' | 'waitMs'> = {},

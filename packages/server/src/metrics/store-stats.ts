@@ -40,7 +40,6 @@ export const storeCounters: readonly StoreStat<CounterField>[] = stats<CounterFi
   refusedProposals: 'Commands that were refused before they reached the log.',
   reads: 'Read commands.',
   soleReplicaReads: 'Reads that the only replica of a region answered at once.',
-  urgentEntries: 'Always 0; kept for queries that name it.',
   valueCacheHits: 'Reads of the kv database that its value cache answered.',
   raftMessagesReceived: 'Raft messages from other stores.',
   raftMessagesSent: 'Raft messages to other stores.',

@@ -1,4 +1,4 @@
-import { createRawClient, type RawClientConfig, type StoreChannels, type WholeRawClient } from '@flotilla/client';
+import { createRawClient, type RawClient, type RawClientConfig, type StoreChannels } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { SimulatedRuntime } from '@flotilla/runtime';
 
@@ -20,7 +20,7 @@ export interface TextPair {
  * world, and reject with a `ClientError` as `raw` does.
  */
 export class SimulatedClient {
-  readonly raw: WholeRawClient;
+  readonly raw: RawClient;
   readonly runtime: SimulatedRuntime;
 
   constructor({ config = {}, ...reach }: SimulatedClientOptions) {

@@ -26,8 +26,8 @@ import { createLocalStore } from '@flotilla/server/local-store';
 import {
   type ChangeCalls,
   createTransactionClient,
-  type IndexingClient,
   type QueueCalls,
+  type TransactionClient,
   type TransactionClientOptions,
   type TransactionConfig,
 } from '@flotilla/transaction';
@@ -71,8 +71,6 @@ export interface TestClusterOptions {
   readonly transactionLimits?: Partial<TransactionLimits> | undefined;
   /** Other limits of the stores' admission than the defaults. */
   readonly admissionRules?: AdmissionRules | undefined;
-  /** @deprecated Use `transactionLimits.walkedVersions`. */
-  readonly maxWalkedVersions?: number | undefined;
   /** Until this time of the world, stores write transactions' keys in the former layout, as in a cluster that is being upgraded. */
   readonly formerLayoutUntilMs?: number | undefined;
   /** Where clients take their fast path; `connected` unless given. */
@@ -134,7 +132,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #marksDatabases: boolean;
   readonly #limits: Pick<
     TestClusterOptions,
-    'engineLimits' | 'transactionLimits' | 'admissionRules' | 'maxWalkedVersions' | 'formerLayoutUntilMs'
+    'engineLimits' | 'transactionLimits' | 'admissionRules' | 'formerLayoutUntilMs'
   >;
   /** For each running store, what ends its place in the tallies. */
   readonly #tallied = new Map<TestNode, readonly (() => void)[]>();
@@ -278,7 +276,6 @@ export class TestCluster implements AsyncDisposable {
       channels: new InProcessChannels({ ...this.#linksOf(node.runtime), isCut }),
       hasHistoryFamily: untilMs === undefined ? undefined : async () => this.world.nowMs >= untilMs,
       limits: this.#limits.transactionLimits,
-      maxWalkedVersions: this.#limits.maxWalkedVersions,
       sweeps: this.#sweepsExpiredKeys,
     });
     node.calls = run.calls(createLocalStore(store, undefined, transactions, node.runtime));
@@ -292,7 +289,7 @@ export class TestCluster implements AsyncDisposable {
   #tally(node: TestNode, store: RaftStore, transactions: TransactionStore): void {
     const hits = () => {
       const { soleReplicaReads = 0, valueCacheHits = 0 } = store.metrics();
-      const { absentRows: _alwaysZero, ...ofTransactions } = transactions.stats().shortcutHits ?? {};
+      const ofTransactions = transactions.stats().shortcutHits;
       return { valueCache: valueCacheHits, soleReplicaReads, ...ofTransactions };
     };
     const upkeep = () => {
@@ -351,7 +348,7 @@ export class TestCluster implements AsyncDisposable {
   createTransactionClient(
     name: string,
     plan: TransactionClientPlan = {},
-  ): IndexingClient<Uint8Array> & QueueCalls & ChangeCalls {
+  ): TransactionClient<Uint8Array> & QueueCalls & ChangeCalls {
     return createTransactionClient(this.transactionClientOptions(name, plan));
   }
 

@@ -12,10 +12,7 @@ import { LockArbiter } from './lock-arbiter.ts';
 
 /** The dependencies of serving a store's transactions. */
 export interface OpenTransactionStoreOptions
-  extends Pick<
-    TransactionStoreOptions,
-    'defaultLifetimeMs' | 'hasHistoryFamily' | 'limits' | 'maxWalkedVersions' | 'pushdownWorker'
-  > {
+  extends Pick<TransactionStoreOptions, 'defaultLifetimeMs' | 'hasHistoryFamily' | 'limits' | 'pushdownWorker'> {
   readonly store: Required<RaftStoreHandle> & Partial<Pick<RaftStore, 'regionChanges' | 'replicaView'>>;
   /** Whether expired entries of collections are removed in the background; true unless given. Reads never return them. */
   readonly sweeps?: boolean | undefined;
@@ -32,7 +29,7 @@ export interface OpenTransactionStoreOptions
 
 /** The transactions of a store, one object for all who ask it. */
 export function openTransactionStore(options: OpenTransactionStoreOptions): TransactionStore {
-  const { channels, limits, maxWalkedVersions, runtime, schedulerClient, store } = options;
+  const { channels, limits, runtime, schedulerClient, store } = options;
   const timestamps = new TimestampSource(schedulerClient, runtime.timers);
   const clusterVersion = new ClusterVersionTracker(schedulerClient, runtime);
   const indexAgent = new IndexAgent(options, (request) => transactions.scan(request));
@@ -49,7 +46,6 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
     hasHistoryFamily: options.hasHistoryFamily,
     kvEngine: options.kvEngine,
     limits,
-    maxWalkedVersions,
     pushdownWorker: options.pushdownWorker,
     runtime,
     storage: createRaftRegionStorage(store, runtime.timers),

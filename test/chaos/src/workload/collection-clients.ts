@@ -1,7 +1,7 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { CollectionWorkload } from '@flotilla/sim/collections';
-import { createTransactionClient, type KeyCollection, type WholeTransactionClient } from '@flotilla/transaction';
+import { type Collection, createTransactionClient, type TransactionClient } from '@flotilla/transaction';
 import type { Recording } from './recorded-client.ts';
 
 /** The mean pause between two actions of one client. Each change has both watchers ask every region of the collection. */
@@ -18,8 +18,8 @@ const tempers = [
 /** Two clients of one collection and two watchers, with the workload of the simulation's profile `collections`. */
 export class CollectionClients {
   readonly #workload: CollectionWorkload;
-  readonly #clients: readonly WholeTransactionClient<Uint8Array>[];
-  readonly #items: readonly KeyCollection<string>[];
+  readonly #clients: readonly TransactionClient<Uint8Array>[];
+  readonly #items: readonly Collection<string>[];
   readonly #ending = new AbortController();
   readonly #acting: Promise<unknown>;
   readonly #watching: Promise<unknown>;
@@ -30,7 +30,7 @@ export class CollectionClients {
     this.#workload = workload;
     this.#clients = tempers.map((temper) => createTransactionClient({ schedulerClient, runtime, ...temper }));
     this.#items = this.#clients.map((client) => client.collection('items', { values: 'text' }));
-    const act = async (items: KeyCollection<string>, at: number): Promise<void> => {
+    const act = async (items: Collection<string>, at: number): Promise<void> => {
       const random = runtime.random.fork(`collection client ${at}`);
       while (!stopping.aborted) {
         await workload.act(items, random);

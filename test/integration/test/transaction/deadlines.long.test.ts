@@ -1,9 +1,9 @@
 import { TestCluster } from '@flotilla/test-harness';
-import { createTransactionClient, type TransactionError, type WholeTransactionClient } from '@flotilla/transaction';
+import { createTransactionClient, type TransactionClient, type TransactionError } from '@flotilla/transaction';
 import { expect, test, vi } from 'vitest';
 import { intercepting, lostAnswer } from './faulty-channels.ts';
 
-type Calls = Record<string, (db: WholeTransactionClient<Uint8Array>, limit: { timeoutMs: number }) => Promise<unknown>>;
+type Calls = Record<string, (db: TransactionClient<Uint8Array>, limit: { timeoutMs: number }) => Promise<unknown>>;
 
 /** The calls that have to wait for a lock on the key `Fram`. */
 const writes: Calls = {
@@ -41,7 +41,7 @@ async function endOf({ world }: TestCluster, timeoutMs: number, call: Promise<un
 
 async function expectEnds(
   cluster: TestCluster,
-  db: WholeTransactionClient<Uint8Array>,
+  db: TransactionClient<Uint8Array>,
   calls: Calls,
   timeoutMs: number,
   code: string,

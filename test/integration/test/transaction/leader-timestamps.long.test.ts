@@ -4,7 +4,7 @@ import type { AttemptOutcome } from '@flotilla/client';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import { ProtocolClient, TestCluster, userOf, userWith } from '@flotilla/test-harness';
-import { clusterKeyOf, createTransactionClient, type IndexingClient } from '@flotilla/transaction';
+import { clusterKeyOf, createTransactionClient, type TransactionClient } from '@flotilla/transaction';
 import { leaderTimestamp } from '@flotilla/transaction/store';
 import { describe, expect, test } from 'vitest';
 import { intercepting, lostAnswer } from './faulty-channels.ts';
@@ -24,7 +24,7 @@ async function indexedCluster(regions: number): Promise<TestCluster> {
 }
 
 /** Makes every kind of call that can leave its timestamp to a leader, with preconditions that hold and that fail. */
-async function useEverything(db: IndexingClient<Uint8Array>): Promise<void> {
+async function useEverything(db: TransactionClient<Uint8Array>): Promise<void> {
   const users = db.collection<{ email: string; team: string }>('users');
   const counters = db.collection<number>('counters');
   for (const count of [1, 2, 3]) expect(await counters.increment('visits')).toBe(count);

@@ -6,6 +6,7 @@ import { TestCluster, type TransactionClientPlan } from '@flotilla/test-harness'
 import {
   allOf,
   anyOf,
+  type Collection,
   type CollectionView,
   clusterKeyOf,
   gt,
@@ -15,7 +16,6 @@ import {
   lte,
   not,
   oneOf,
-  type QueryableCollection,
   startsWith,
   type Where,
 } from '@flotilla/transaction';
@@ -164,7 +164,7 @@ function bytesIn(message: unknown): string {
 
 async function filled(cluster: TestCluster, random: Random, size: number, plan: TransactionClientPlan = {}) {
   const db = cluster.createTransactionClient('client', plan);
-  const items = db.collection<Item>('items') as QueryableCollection<Item>;
+  const items = db.collection<Item>('items') as Collection<Item>;
   const splits = [20, 45].map((n) => Buffer.concat([collectionPrefix('items'), Buffer.from(keyOf(n))]));
   for (const key of [...splits, indexRowsPrefix('items')]) await cluster.orders.split(clusterKeyOf(key));
   await cluster.run(items.createIndex('owner', { on: 'owner' }));

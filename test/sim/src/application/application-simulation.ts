@@ -1,6 +1,6 @@
 import type { Random } from '@flotilla/runtime';
 import { calmNetwork, cancelOrders, type TestCluster } from '@flotilla/test-harness';
-import type { IndexingClient } from '@flotilla/transaction';
+import type { TransactionClient } from '@flotilla/transaction';
 import { CollectionRegions } from '../collections/collection-regions.ts';
 import { drawCollectionsPlan } from '../collections/collection-simulation.ts';
 import type { FaultContext } from '../fault-context.ts';
@@ -12,7 +12,7 @@ import { ViolationError } from '../violation-error.ts';
 import { ApplicationWorkload, itemsName, itemsOf, leaseMs } from './application-workload.ts';
 import { PreviousWatcher } from './previous-watcher.ts';
 
-type Client = IndexingClient<Uint8Array>;
+type Client = TransactionClient<Uint8Array>;
 
 const limitMs = 60_000;
 /** A migration has no deadline, and takes minutes on the worst networks. So the network is calmed this long after the last fault. */

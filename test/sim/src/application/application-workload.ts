@@ -1,8 +1,8 @@
 import type { Random } from '@flotilla/runtime';
-import { type Entry, type IndexingClient, type MigrationSteps, TransactionError } from '@flotilla/transaction';
+import { type Entry, type MigrationSteps, type TransactionClient, TransactionError } from '@flotilla/transaction';
 import { isProbeKey } from '../key-space.ts';
 
-type Client = IndexingClient<Uint8Array>;
+type Client = TransactionClient<Uint8Array>;
 
 /** An entry that is never deleted. Its key and `rank` never change. */
 interface Fixture {

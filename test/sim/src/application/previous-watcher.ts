@@ -1,5 +1,5 @@
 import type { Random, Timers } from '@flotilla/runtime';
-import type { ChangeWithPrevious, IndexingClient } from '@flotilla/transaction';
+import type { ChangeWithPrevious, TransactionClient } from '@flotilla/transaction';
 import { isProbeKey } from '../key-space.ts';
 import { itemsOf, markKey } from './application-workload.ts';
 
@@ -14,13 +14,13 @@ export class PreviousWatcher {
 
   /** Watches until `signal` aborts. Now and then the watcher rests, and resumes in any of the clients. */
   async run(
-    clients: readonly IndexingClient<Uint8Array>[],
+    clients: readonly TransactionClient<Uint8Array>[],
     timers: Timers,
     random: Random,
     signal: AbortSignal,
   ): Promise<void> {
     while (!signal.aborted) {
-      const items = itemsOf(clients[random.integer(0, clients.length)] as IndexingClient<Uint8Array>);
+      const items = itemsOf(clients[random.integer(0, clients.length)] as TransactionClient<Uint8Array>);
       const from = this.#version === undefined ? { initial: true } : { after: this.#version };
       for await (const change of items.watch({}, { ...from, previous: true, signal })) {
         // The changes of a transaction share a version, so the watcher leaves before the first of them.

@@ -5,7 +5,7 @@ import { isStrictlyWithin } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import { timestampCallsOf } from '@flotilla/scheduler-client';
 import { cancelOrders, headerOf, splitCommand, type TestCluster } from '@flotilla/test-harness';
-import { clusterKeyOf, type WholeTransactionClient } from '@flotilla/transaction';
+import { clusterKeyOf, type TransactionClient } from '@flotilla/transaction';
 import { drawCollectionsPlan } from '../collections/collection-simulation.ts';
 import type { FaultContext } from '../fault-context.ts';
 import { drawPlan, type SimulationPlan } from '../plan.ts';
@@ -21,7 +21,7 @@ import { readState, restoredState, transactOf } from './restored-state.ts';
 import { SimulatedArchive, type TargetState } from './simulated-archive.ts';
 import { accountCount, accountKeyOf, type LedgerState, TransferLedger } from './transfer-ledger.ts';
 
-type Client = WholeTransactionClient<Uint8Array>;
+type Client = TransactionClient<Uint8Array>;
 
 const limitMs = 120_000;
 const moments = 20;

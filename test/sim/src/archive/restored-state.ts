@@ -1,12 +1,12 @@
 import { type BackupFile, ClusterRecords, restoreBackup } from '@flotilla/archive';
 import { createRawClient } from '@flotilla/client';
 import { TestCluster } from '@flotilla/test-harness';
-import type { WholeTransactionClient } from '@flotilla/transaction';
+import type { TransactionClient } from '@flotilla/transaction';
 import { readRawState } from './raw-ledger.ts';
 import type { LedgerState, Transact } from './transfer-ledger.ts';
 
 /** Reads all transactional keys that belong to the ledger. */
-export function readState(client: WholeTransactionClient<Uint8Array>): Promise<LedgerState> {
+export function readState(client: TransactionClient<Uint8Array>): Promise<LedgerState> {
   return client.transaction(
     async (transaction) => {
       const state = new Map<string, string>();
@@ -21,7 +21,7 @@ export function readState(client: WholeTransactionClient<Uint8Array>): Promise<L
 }
 
 /** The transactions of a client, as the ledger needs them. */
-export function transactOf(client: WholeTransactionClient<Uint8Array>): Transact {
+export function transactOf(client: TransactionClient<Uint8Array>): Transact {
   return (body) =>
     client.transaction((transaction) =>
       body({

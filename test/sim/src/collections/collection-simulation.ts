@@ -8,7 +8,7 @@ import {
   type TestNode,
   type TransactionClientPlan,
 } from '@flotilla/test-harness';
-import type { KeyCollection, WholeTransactionClient } from '@flotilla/transaction';
+import type { Collection, TransactionClient } from '@flotilla/transaction';
 import type { FaultContext } from '../fault-context.ts';
 import { drawPlan, type SimulationPlan } from '../plan.ts';
 import { type SimulationExtension, type SimulationOutcome, simulate } from '../simulation.ts';
@@ -76,7 +76,7 @@ export class CollectionUsers implements SimulationExtension {
   readonly #ending = new AbortController();
   readonly #oddities: string[] = [];
   readonly #crashed = new Set<TestNode['run']>();
-  #clients: WholeTransactionClient<Uint8Array>[] = [];
+  #clients: TransactionClient<Uint8Array>[] = [];
   #workload!: CollectionWorkload;
   #regions!: CollectionRegions;
   #watching!: Promise<unknown>;
@@ -128,7 +128,7 @@ export class CollectionUsers implements SimulationExtension {
     const endMs = cluster.world.nowMs + (this.#options.maxReshapingMs ?? 10_000);
     const isReshaped = (): boolean => this.#regions.hasSeenAll || cluster.world.nowMs >= endMs;
     await cluster.run(this.#work(context, 'after faults', isReshaped), limitMs);
-    const first = this.#clients[0] as WholeTransactionClient<Uint8Array>;
+    const first = this.#clients[0] as TransactionClient<Uint8Array>;
     // Faults thwart many of the mortal user's garbage collections. This one makes sure that the running watches see one.
     await cluster.run(
       first.collect(3_000).catch(() => {}),
@@ -215,7 +215,7 @@ export class CollectionUsers implements SimulationExtension {
 }
 
 /** A snapshot has no write that began after it, also where no store has heard of the snapshot before that write. */
-async function checkLaterWrites(client: WholeTransactionClient<Uint8Array>): Promise<void> {
+async function checkLaterWrites(client: TransactionClient<Uint8Array>): Promise<void> {
   const items = itemsOf(client);
   const patience = { timeoutMs: limitMs };
   for (const value of ['first', 'second']) {
@@ -227,7 +227,7 @@ async function checkLaterWrites(client: WholeTransactionClient<Uint8Array>): Pro
 
 /** A garbage collection waits up to an hour for a region without a majority, and faults are healed only when the users have stopped. */
 async function collectOrGiveUp(
-  client: WholeTransactionClient<Uint8Array>,
+  client: TransactionClient<Uint8Array>,
   lifetimeMs: number,
   { clock }: TestCluster,
 ): Promise<void> {
@@ -237,6 +237,6 @@ async function collectOrGiveUp(
   timer.cancel();
 }
 
-function itemsOf(client: WholeTransactionClient<Uint8Array>): KeyCollection<string> {
+function itemsOf(client: TransactionClient<Uint8Array>): Collection<string> {
   return client.collection(itemsName, { values: 'text' });
 }

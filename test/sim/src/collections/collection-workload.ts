@@ -1,6 +1,6 @@
 import type { Random, Runtime } from '@flotilla/runtime';
 import type { HistoryRecorder } from '@flotilla/test-harness';
-import { type Change, ConditionError, type KeyCollection, TransactionError } from '@flotilla/transaction';
+import { type Change, type Collection, ConditionError, TransactionError } from '@flotilla/transaction';
 import { bytesOf, counterKey, isProbeKey, mortalKey, registerKeys, textOf } from '../key-space.ts';
 import {
   type CollectionCalls,
@@ -12,7 +12,7 @@ import {
 } from './collection-history.ts';
 
 /** The collection as one client sees it, with values as text. */
-type Items = KeyCollection<string>;
+type Items = Collection<string>;
 
 /** The surroundings of a {@link CollectionWorkload}. */
 export interface CollectionWorkloadOptions {

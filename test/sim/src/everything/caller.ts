@@ -1,5 +1,5 @@
 import type { Random, Timers } from '@flotilla/runtime';
-import type { ChangeCalls, IndexingClient, JoinCalls, QueryableCollection, QueueCalls } from '@flotilla/transaction';
+import type { ChangeCalls, Collection, JoinCalls, QueueCalls, TransactionClient } from '@flotilla/transaction';
 import { oneOf } from '../draws.ts';
 import { type IndexModel, indexModelsOf, userOf } from '../index-models.ts';
 import { type ConditionModel, drawCondition } from './conditions.ts';
@@ -9,7 +9,7 @@ import type { Item, Place } from './query.ts';
 
 /** The calls that a `Database` and a simulated client have in common. */
 export type Database = Pick<
-  IndexingClient<unknown> & QueueCalls & ChangeCalls,
+  TransactionClient<unknown> & QueueCalls & ChangeCalls,
   'changes' | 'collection' | 'queue' | 'transaction' | 'begin' | 'snapshot'
 >;
 
@@ -72,7 +72,7 @@ export class Caller {
   readonly conditionsRandom: Random;
   /** Draws which writes are patches. */
   readonly patchesRandom: Random;
-  readonly items: QueryableCollection<Item>;
+  readonly items: Collection<Item>;
   /** Draws how transactions are run. */
   readonly #transactionsRandom: Random;
   #team = 0;
@@ -85,7 +85,7 @@ export class Caller {
     this.conditionsRandom = random.fork('conditions');
     this.patchesRandom = random.fork('patches');
     this.#transactionsRandom = random.fork('transactions');
-    this.items = client.database.collection<Item>('items') as QueryableCollection<Item>;
+    this.items = client.database.collection<Item>('items') as Collection<Item>;
   }
 
   /** Whether a call uses something of the feature `conditions`, which this share of the calls do in a seed that has it. */

@@ -1,6 +1,6 @@
 // The feature `patches`. An item is patched so that it becomes a drawn value whatever it was before, and so is judged as a put that never
 // conflicts. A counter is patched by a number that no other write adds, and so is judged as an increment.
-import type { Patch, QueryableCollection, TransactionCollection } from '@flotilla/transaction';
+import type { Collection, Patch, TransactionCollection } from '@flotilla/transaction';
 import { type Caller, itemAt } from './caller.ts';
 import type { Run } from './history.ts';
 import type { Item, Place } from './query.ts';
@@ -26,7 +26,7 @@ export function patchItemIn(items: TransactionCollection<Item>, key: string, val
 export function patchCounter(caller: Caller, key: string): Promise<unknown> {
   const place: Place = `counters/${key}`;
   const { database } = caller.client;
-  const counters = database.collection<number>('counters') as QueryableCollection<number>;
+  const counters = database.collection<number>('counters') as Collection<number>;
   const intent = { kind: 'patch of a counter', footprint: [place], takesLocks: true };
   if (caller.patchesRandom.fraction() < 0.7) {
     return caller.call(intent, (beginRun) =>

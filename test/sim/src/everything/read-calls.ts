@@ -1,4 +1,4 @@
-import type { Entry, QueryableCollection, ReadOptions } from '@flotilla/transaction';
+import type { Collection, Entry, ReadOptions } from '@flotilla/transaction';
 import { oneOf } from '../draws.ts';
 import { all, type Caller, type Database, type Intent, itemAt } from './caller.ts';
 import type { readKinds } from './everything-plan.ts';
@@ -7,7 +7,7 @@ import type { Item, Place, Query, Shown } from './query.ts';
 
 /** The reads that a collection, a snapshot and a transaction have in common. */
 export type Items = Pick<
-  QueryableCollection<Item>,
+  Collection<Item>,
   'get' | 'getEntry' | 'has' | 'getMany' | 'scan' | 'keys' | 'count' | 'aggregate' | 'page' | 'by'
 >;
 

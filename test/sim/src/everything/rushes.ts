@@ -1,6 +1,6 @@
 // In a rush, calls of several clients begin together and want the same keys. Each call wants the same keys in every run.
 import { assert, type Random, type Timers } from '@flotilla/runtime';
-import type { TransactionOptions, WholeCollectionCalls } from '@flotilla/transaction';
+import type { JoinCalls, TransactionOptions } from '@flotilla/transaction';
 import { oneOf, someOf } from '../draws.ts';
 import { ViolationError } from '../violation-error.ts';
 import { all, type Database } from './caller.ts';
@@ -26,11 +26,7 @@ export interface RushScene {
   /** The client of a caller. */
   databaseOf(caller: number): Database;
   /** Runs a transaction whose runs are counted. */
-  transact<Result>(
-    caller: number,
-    isolation: Isolation,
-    body: (tx: WholeCollectionCalls) => Promise<Result>,
-  ): Promise<Result>;
+  transact<Result>(caller: number, isolation: Isolation, body: (tx: JoinCalls) => Promise<Result>): Promise<Result>;
   /** Makes a call that has no closure. */
   write(call: (options: { readonly timeoutMs: number }) => Promise<unknown>): Promise<void>;
 }
@@ -172,8 +168,7 @@ async function outlastIncrements(scene: RushScene): Promise<void> {
   };
   const stream = async (caller: number): Promise<void> => {
     const counters = entriesOf<number>(scene, caller);
-    const addOne = async (tx: WholeCollectionCalls) =>
-      tx.in(counters).put('a', ((await tx.in(counters).get('a')) ?? 0) + 1);
+    const addOne = async (tx: JoinCalls) => tx.in(counters).put('a', ((await tx.in(counters).get('a')) ?? 0) + 1);
     const isByHand = random.fraction() < 0.5;
     for (; !isOver; await timers.sleep(random.fraction() * 20)) {
       if (isByHand) await scene.transact(caller, 'snapshot', addOne);

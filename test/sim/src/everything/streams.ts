@@ -1,7 +1,7 @@
 // A rush is finite, so starvation would end by itself there. Here streams of writers go on until one slow or wide transaction has ended. Both
 // sides are judged: the transaction commits in a few runs, no other call fails, and a write to other keys does not wait.
 import { assert } from '@flotilla/runtime';
-import type { TransactionCollection, WholeCollectionCalls } from '@flotilla/transaction';
+import type { JoinCalls, TransactionCollection } from '@flotilla/transaction';
 import { oneOf, someOf } from '../draws.ts';
 import { ViolationError } from '../violation-error.ts';
 import { type RushScene, rushCollection, rushKeys } from './rushes.ts';
@@ -89,7 +89,7 @@ async function beside(scene: RushScene, kinds: readonly Write[], keys: readonly 
 function contend(
   scene: RushScene,
   isolation: 'snapshot' | 'serializable',
-  body: (counters: Counters, tx: WholeCollectionCalls) => Promise<number>,
+  body: (counters: Counters, tx: JoinCalls) => Promise<number>,
   most = mostRuns,
 ): Promise<number> {
   let runs = 0;
@@ -103,7 +103,7 @@ function contend(
 
 /** Counts the whole collection, does `work`, and stores the count elsewhere. */
 function count(scene: RushScene, work: () => Promise<unknown>, most?: number): Promise<number> {
-  const body = async (counters: Counters, tx: WholeCollectionCalls) => {
+  const body = async (counters: Counters, tx: JoinCalls) => {
     const entries = await counters.count();
     await tx.outside(work);
     tx.in(scene.databaseOf(0).collection('rush-aside')).put('count', entries);

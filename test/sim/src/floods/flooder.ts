@@ -1,6 +1,6 @@
 import type { Random } from '@flotilla/runtime';
 import type { SimulatedClient, TestCluster } from '@flotilla/test-harness';
-import type { IndexingClient } from '@flotilla/transaction';
+import type { TransactionClient } from '@flotilla/transaction';
 import { oneOf } from '../draws.ts';
 
 /** The kinds of call of which floods are made. */
@@ -44,7 +44,7 @@ export function drawFlooderSettings(random: Random): FlooderSettings {
 
 /** A program with a client of raw keys and one of collections. */
 export class Flooder {
-  readonly database: IndexingClient<Uint8Array>;
+  readonly database: TransactionClient<Uint8Array>;
   readonly raw: SimulatedClient['raw'];
   readonly #cluster: TestCluster;
 

@@ -2,7 +2,7 @@ import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import type { TimestampOracle } from '@flotilla/scheduler';
 import { ProtocolClient, type TestCluster } from '@flotilla/test-harness';
-import { clusterKeyOf, timestampOf, type WholeTransactionClient } from '@flotilla/transaction';
+import { clusterKeyOf, type TransactionClient, timestampOf } from '@flotilla/transaction';
 import { ViolationError } from '../violation-error.ts';
 import type { Sighting } from './arbitrary-requests.ts';
 
@@ -42,7 +42,7 @@ export class AbandonedTransfers {
   }
 
   /** Each transfer has both its keys or none, and an acknowledged one has both. */
-  async judge(client: WholeTransactionClient<Uint8Array>): Promise<void> {
+  async judge(client: TransactionClient<Uint8Array>): Promise<void> {
     const found = new Set<unknown>();
     for await (const { key } of client.collection(name, { values: 'text' }).scan()) found.add(key);
     for (const number of this.secondaries.keys()) {

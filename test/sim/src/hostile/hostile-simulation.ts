@@ -10,7 +10,7 @@ import {
   maxTimestamp,
   physicalOf,
   queueCollectionPrefix,
-  type WholeTransactionClient,
+  type TransactionClient,
 } from '@flotilla/transaction';
 import { withAttempts } from '../attempts.ts';
 import { CollectionUsers, drawCollectionsPlan, itemsName } from '../collections/collection-simulation.ts';
@@ -64,7 +64,7 @@ class Neighbours implements SimulationExtension {
   #transfers!: AbandonedTransfers;
   #indexed: IndexedNeighbour | undefined;
   #queue: QueueNeighbour | undefined;
-  #root!: WholeTransactionClient<Uint8Array>;
+  #root!: TransactionClient<Uint8Array>;
   #scheduler!: SchedulerCore;
   #schedulerRuntime!: SimulatedRuntime;
 

@@ -1,9 +1,9 @@
 import type { Random } from '@flotilla/runtime';
-import { type Entry, type IndexingClient, TransactionError } from '@flotilla/transaction';
+import { type Entry, type TransactionClient, TransactionError } from '@flotilla/transaction';
 import { type IndexModel, type User, userOf } from '../index-models.ts';
 import { isProbeKey } from '../key-space.ts';
 
-type Client = IndexingClient<Uint8Array>;
+type Client = TransactionClient<Uint8Array>;
 
 /** The indexed collection of honest users. */
 export const usersName = 'users';

@@ -1,13 +1,13 @@
 import { collectionPrefix } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import type { TestCluster } from '@flotilla/test-harness';
-import { clusterKeyOf, type IndexingClient, TransactionError } from '@flotilla/transaction';
+import { clusterKeyOf, type TransactionClient, TransactionError } from '@flotilla/transaction';
 import { plainIndexes } from '../index-models.ts';
 import { ViolationError } from '../violation-error.ts';
 import { IndexWorkload, usersName } from './index-workload.ts';
 import { secret } from './secrets.ts';
 
-type Client = IndexingClient<Uint8Array>;
+type Client = TransactionClient<Uint8Array>;
 
 const options = { config: { timeoutMs: 3_000, requestTimeoutMs: 2_000 }, routing: { retryMaxMs: 500 } };
 const patience = { timeoutMs: 30_000 };

@@ -1,12 +1,12 @@
 import type { Random } from '@flotilla/runtime';
-import { type IndexingClient, TransactionError } from '@flotilla/transaction';
+import { type TransactionClient, TransactionError } from '@flotilla/transaction';
 import { oneOf } from '../draws.ts';
 import { CounterLedger, type Counters } from './counter-ledger.ts';
 
 /** A client with the name under which the ledger knows it. */
 export interface NamedClient {
   readonly name: string;
-  readonly client: IndexingClient<Uint8Array>;
+  readonly client: TransactionClient<Uint8Array>;
 }
 
 interface Item {

@@ -1,4 +1,4 @@
-import type { Job, Rate, WholeFailedJob } from '@flotilla/transaction';
+import type { FailedJob, Job, Rate } from '@flotilla/transaction';
 
 /** What a job's handler does. */
 export interface Task {
@@ -180,7 +180,7 @@ export class JobLedger {
   }
 
   /** Called when the queue has no more work. `beganMs` is when the first job was added. */
-  judge(failed: readonly WholeFailedJob<Task>[], attempts: number, beganMs: number): void {
+  judge(failed: readonly FailedJob<Task>[], attempts: number, beganMs: number): void {
     const failures = new Map(failed.map((job) => [job.value.name, job]));
     for (const [name, account] of this.#accounts) {
       const { dueMs, isAdded, isDone, mayBeRemoved, mayBeRetried, openAdds, runs, task } = account;

@@ -1,5 +1,5 @@
 import type { Clock, Random } from '@flotilla/runtime';
-import { type IndexingClient, type Queue, type QueueCalls, TransactionError } from '@flotilla/transaction';
+import { type Queue, type QueueCalls, type TransactionClient, TransactionError } from '@flotilla/transaction';
 import { farMs, type JobLedger, type Task, timeoutMs } from './job-ledger.ts';
 
 /** The queue of this profile's clients. */
@@ -7,7 +7,7 @@ export const queueName = 'tasks';
 
 /** A client that adds, replaces, removes and retries jobs, and tells the ledger. */
 export class JobProducer {
-  readonly client: IndexingClient<Uint8Array> & QueueCalls;
+  readonly client: TransactionClient<Uint8Array> & QueueCalls;
   readonly queue: Queue<Task>;
   readonly #name: string;
   readonly #ledger: JobLedger;

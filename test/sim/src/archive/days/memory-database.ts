@@ -4,7 +4,7 @@ import type { ClusterReach } from '@flotilla/client/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { type LocalNode, openLocalNode } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
-import { createTransactionClient, type WholeTransactionClient } from '@flotilla/transaction';
+import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
 import { openTransactionStore } from '@flotilla/transaction/store';
 
 /** How a source is restored. */
@@ -17,7 +17,7 @@ export interface Filling {
 /** The database of `open` in memory and in virtual time: a real store under a real scheduler. */
 export class MemoryDatabase {
   readonly reach: ClusterReach;
-  readonly client: WholeTransactionClient<Uint8Array>;
+  readonly client: TransactionClient<Uint8Array>;
   readonly rawClient: RawClient;
   readonly #node: LocalNode;
   readonly #closeTransactions: () => void;
