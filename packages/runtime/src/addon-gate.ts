@@ -79,8 +79,8 @@ export function terminateThread(worker: Worker): Promise<number> {
 
 /**
  * Makes `worker.terminate()` safe for worker threads that have a database open, also where a pool such as Piscina calls it. Importing
- * `flotilla` calls it, and so does a parent of such threads that imports only other entries. It wraps `Worker.prototype.terminate`, which then waits for the microseconds in
- * which the worker may be inside LevelDB's native addon.
+ * `flotilla` calls it, and a parent of such threads that imports only other entries has to. It wraps `Worker.prototype.terminate`, which
+ * then waits for the microseconds in which the worker may be inside LevelDB's native addon.
  */
 export function guardWorkerThreads(): void {
   joinAddonGate();

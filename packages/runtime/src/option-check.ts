@@ -18,7 +18,7 @@ export interface OptionAdvice {
 
 /**
  * Why an argument must not be taken for the options of a call, whose names are the keys of `known`. Options are absent, or a plain object
- * without other names. An unknown name whose value is `undefined` asks for nothing, and so is no flaw.
+ * without other names. An unknown name is a flaw also if its value is `undefined`, as `keyfile: process.env.KEY` may be.
  */
 export function optionsFlawOf(options: unknown, known: object, advice?: OptionAdvice): string | undefined {
   if (options === undefined) return undefined;
@@ -27,7 +27,7 @@ export function optionsFlawOf(options: unknown, known: object, advice?: OptionAd
     return typeof options === 'function' && advice?.forFunction ? `${flaw}. ${advice.forFunction}` : flaw;
   }
   for (const name in options) {
-    if (!Object.hasOwn(known, name) && options[name] !== undefined) return unknownOption(name, known, advice);
+    if (!Object.hasOwn(known, name)) return unknownOption(name, known, advice);
   }
   return undefined;
 }

@@ -5,8 +5,9 @@ import { optionCheck, rangeFlawOf } from '../src/index.ts';
 const known = { keyFile: true, limit: true, signal: true, timeoutMs: true, ttlMs: true } as const;
 const check = optionCheck<typeof known>('scan', known, { forFunction: 'Use another call.', forNames: { gt: 'No.' } });
 
-test('accepts plain objects of any realm, and unknown names that are undefined', () => {
-  for (const options of [undefined, {}, { limit: 1 }, { other: undefined }, Object.create(null)]) check(options);
+test('accepts plain objects of any realm, but no unknown name, whatever its value', () => {
+  for (const options of [undefined, {}, { limit: 1 }, { limit: undefined }, Object.create(null)]) check(options);
+  expect(() => check({ keyfile: undefined })).toThrow("Did you mean 'keyFile'?");
   check(runInNewContext('({ limit: 1 })'));
   expect(() => check(runInNewContext('({ other: 1 })'))).toThrow("unknown option 'other'");
 });

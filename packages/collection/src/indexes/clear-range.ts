@@ -1,5 +1,4 @@
 // A bound that is missing by mistake must not make `clear` delete everybody's entries.
-import { unknownOption } from '@flotilla/runtime';
 import { callOptions, checkRange, invalid, shown } from '../call-options.ts';
 import { boundOptions } from '../entries/collection-shape.ts';
 import { equalParts } from '../entries/part-bounds.ts';
@@ -20,8 +19,6 @@ export function checkClearRange(range: unknown, noun: 'field' | 'part'): void {
   const given = Object.entries(range as object);
   if (given.length === 0) refuseEmpty('an empty range');
   for (const [name, bound] of given) {
-    // Other calls pass over an unknown name whose value is `undefined`.
-    if (!Object.hasOwn(clearOptions, name)) throw invalid(`clear: ${unknownOption(name, clearOptions)}`);
     // `equals` cannot widen a range, since it stands for whole parts.
     if (name !== 'equals' && Object.hasOwn(boundOptions, name) && isEmptyBound(bound))
       refuseEmpty(`${name}: ${shown(bound)}`);
