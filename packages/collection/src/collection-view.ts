@@ -29,7 +29,6 @@ import { entryPatch } from './patches/entry-patch.ts';
 import type { Patch } from './patches/patch-calls.ts';
 import type { PendingUpdates } from './pending-updates.ts';
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
-import { checkedItems, checkOfKeys } from './rows/bound-kinds.ts';
 import { aggregateRange, selectedRuns } from './rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from './rows/where.ts';
 import type { Aggregated, FieldPaths, Groupings, SumPaths, TotalsOptions, WhereOption } from './rows/where-calls.ts';
@@ -114,7 +113,7 @@ export class CollectionView<Value, Key = string> {
     const pager = new Pager(range);
     const rest = pager.rest(shape.prefix, shape.storedRange(range, range.reverse));
     const pairs = itemsOf(this.#reader, rest, selectorOf(shape, range), pager.scanLimit, (pair) => pair);
-    return pager.read(checkedItems(pairs, checkOfKeys(shape, range)), (pair) => shape.entryOf(pair));
+    return pager.read(pairs, (pair) => shape.entryOf(pair));
   }
 
   /** Counts the entries of a range, with a transaction's own writes. */
@@ -152,10 +151,8 @@ export class CollectionView<Value, Key = string> {
     checkRange(call, range, { ...boundOptions, ...known });
     const stored = this.#shape.storedRange(range);
     const aggregation = new Aggregation(this.#shape, range);
-    const check = checkOfKeys(this.#shape, range);
     const coming = this.#reader(stored);
     await aggregateRange(types.isPromise(coming) ? await coming : coming, stored, aggregation);
-    if (check !== undefined) await check(aggregation.totals.count > 0);
     return aggregation;
   }
 
@@ -180,8 +177,7 @@ export class CollectionView<Value, Key = string> {
       checkRange(call, range, scanOptions);
       const limit = checkedLimit(range);
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
-      const items = itemsOf(reader, stored, selectorOf(this.#shape, range), limit, itemOf);
-      return checkedItems(items, checkOfKeys(this.#shape, range));
+      return itemsOf(reader, stored, selectorOf(this.#shape, range), limit, itemOf);
     });
   }
 }

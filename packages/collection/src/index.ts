@@ -100,6 +100,7 @@ export {
   oneOf,
   startsWith,
 } from './rows/operators.ts';
+export { path } from './rows/path.ts';
 export type { GroupBy, Where } from './rows/where-calls.ts';
 export { outsideClosures, refusalInClosure, refuseInClosures, runAsClosure } from './running-closures.ts';
 export {

@@ -55,7 +55,6 @@ import { collectionCalls } from './observed-calls.ts';
 import { entryPatch } from './patches/entry-patch.ts';
 import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewrite.ts';
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
-import { checkedItems, checkKindsWith, checkOfKeys, misfitCheckOfKeys } from './rows/bound-kinds.ts';
 import { aggregateRange } from './rows/selected-reads.ts';
 import { selectorOf, whereOption } from './rows/where.ts';
 import { refuseInClosures } from './running-closures.ts';
@@ -123,7 +122,6 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     this.#declared = indexes === undefined ? undefined : checkedDeclarations(shape, indexes);
     this.#uniqueness = this.#declared && new DeclaredUniqueness(shape.name, this.#declared, deps.indexes);
     registerCollection(this, shape, deps.home, this.#uniqueness);
-    checkKindsWith(shape, deps);
   }
 
   get declaredIndexes(): IndexDeclarations | undefined {
@@ -316,12 +314,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     const limits = { signal, timeoutMs };
     const stored = this.#shape.storedRange(range);
     const where = clearSelectorOf(this.#shape, range);
-    const check = checkOfKeys(this.#shape, range, limits);
-    const refuseMisfit = misfitCheckOfKeys(this.#shape, range, stored);
     return admit(this.#deps, limits, weightOfRange(undefined), async () => {
-      if (refuseMisfit !== undefined) await refuseMisfit(await this.#deps.snapshotReader(limits));
-      // What is left to warn of deletes nothing.
-      if (check !== undefined) await check(false);
       const clearing = await Clearing.begin(this.#deps, where, limits);
       await clearing.clearRange(stored);
       return clearing.count;
@@ -417,7 +410,6 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const stored = this.#shape.storedRange(range);
     const aggregation = new Aggregation(this.#shape, range);
-    const check = checkOfKeys(this.#shape, range, limits);
     const deps = this.#deps;
     const read = async () => {
       const { totals } = aggregation;
@@ -427,7 +419,6 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
           await visitEntries(deps, stored, false, limits, nearbyReaderOf(deps, this.#shape.prefix, limits)),
         );
       else await aggregateRange(await this.#snapshot(limits), stored, aggregation);
-      if (check !== undefined) await check(totals.count > 0);
       return aggregation;
     };
     return admit(deps, limits, weightOfRange(undefined), read, kindOfRead(limits));
@@ -591,7 +582,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
         selector === undefined
           ? scanEntries(deps, nearbyReaderOf(deps, this.#shape.prefix, limits), rest, { ...limits, limit }, itemOf)
           : itemsOf(() => this.#snapshot({ maxStaleMs, signal, timeoutMs }), rest, selector, limit, unlessCancelled);
-      return admittedItems(checkedItems(items, checkOfKeys(this.#shape, range, limits)), (first) =>
+      return admittedItems(items, (first) =>
         admit(deps, limits, weightOfRange(range.limit), () => first(), kindOfRead(limits)),
       );
     });

@@ -84,7 +84,11 @@ test('conditions select by the short form and by the notation of the library', (
     [3],
   ]);
   expect([selected('n>=1', 'n<3'), selected('at^=2024')]).toEqual([[0], [1]]);
-  expect([selected(`at=${day}`), selected('at>2024-01-01'), selected('at<2024-01-01')]).toEqual([[0, 1], [0, 1], [2]]);
+  expect([selected(`at=${day}`), selected('at>2024-01-01'), selected('at<2024-01-01')]).toEqual([
+    [0, 1],
+    [0, 1],
+    [2, 3],
+  ]);
   expect(selected("anyOf({ tags: has('x') }, { n: oneOf([3]) })")).toEqual([0, 2]);
   for (const bad of ['n', 'n=', 'n=>1', '=1', '{ n: big(1) }']) expect(() => selected(bad)).toThrow('cannot be read');
 });
@@ -114,13 +118,15 @@ test.each(signs)('%s compares times by their instants, however they are written'
     'T12:00:00.5Z',
     'T12:00:00.510Z',
     'T12:00:30Z',
+    'T23:30:00-05:00',
+    ' 01:00:00+02',
   ]
     .map((time) => `2024-05-01${time}`)
     .concat('2024-04-30', '2024-05-02');
   const stored = [...times, ...times.map((time) => new Date(time))];
-  for (const typed of [...times, '2024-05-01T14:00+02:00', '2024-04-30T23:00-01:00']) {
+  for (const typed of [...times, '2024-05-01T14:00+02:00', '2024-04-30T23:00-01:00', '2024-05-01 14:00:00+0200']) {
     const wanted = stored.filter((time) => holds(new Date(time).getTime(), Date.parse(typed)));
-    expect(matching([...stored, 5, true], `x${sign}${typed}`), typed).toEqual(wanted);
+    expect(matching([...stored, 'soon', true], `x${sign}${typed}`), typed).toEqual(wanted);
   }
 });
 
@@ -186,11 +192,9 @@ test('a write is judged by the entries that are there, also beside a damaged one
     expect(decodeStructured(contentOfText(typed, dated.values))).toEqual({ at: new Date(0) });
 });
 
-test('a typed integer is refused if its neighbours would match too', () => {
-  for (const sign of ['=', '!=', '>', '<=']) {
-    expect(() => whereOfTexts([`author${sign}1500000000000000121`])).toThrow('write 1500000000000000121n');
-  }
-  for (const value of ['9007199254740991', '1500000000000000121n', '"1500000000000000121"']) {
-    expect(() => whereOfTexts([`author=${value}`])).not.toThrow();
-  }
+test('a typed integer compares by all its digits', () => {
+  const ids = [1500000000000000000, 1500000000000000121n, 1500000000000000256n, 1500000000000000300n];
+  for (const id of ids)
+    for (const text of [`x=${id}`, `{ x: ${id} }`, `x>=${id} and x<=${id}`]) expect(matching(ids, text)).toEqual([id]);
+  expect(matching(ids, 'x>1500000000000000121')).toEqual(ids.slice(2));
 });

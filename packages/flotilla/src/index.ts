@@ -91,6 +91,7 @@ export {
   type PageOptions,
   type Patch,
   PermanentError,
+  path,
   type Queue,
   type QueueCounts,
   type QueueSurvey,

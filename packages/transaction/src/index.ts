@@ -93,6 +93,7 @@ export {
   type Page,
   type PageOptions,
   type Patch,
+  path,
   type ReadOptions,
   type RewriteOptions,
   type RewriteResult,

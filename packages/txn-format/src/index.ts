@@ -154,6 +154,7 @@ export {
 } from './timestamp.ts';
 export type { TransactionFate } from './transaction-fate.ts';
 export { fitsTuple, type TuplePart, tupleBehind, tuplePartsFrom, tuplePartsOf, tuplePartText } from './tuple-part.ts';
+export { comparisonWith } from './values/comparison.ts';
 export { comparedContent } from './values/content.ts';
 export { asReadFromJson, asWrittenInJson, parseExactJson } from './values/json-digits.ts';
 export { type Comparable, isComparable, type Kind, kindOf, type OrderedTemporal } from './values/kind.ts';

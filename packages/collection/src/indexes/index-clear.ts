@@ -10,7 +10,6 @@ import { callOptions, checkOptions, type CollectionCallOptions as Options, type 
 import type { Home } from '../entries/collection-home.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { indexWrites } from '../observed-calls.ts';
-import { checkOfRows, refuseMisfitOfRows } from '../rows/bound-kinds.ts';
 import { refuseInClosures } from '../running-closures.ts';
 import { checkClearRange } from './clear-range.ts';
 import { Clearing, clearSelectorOf } from './clearing.ts';
@@ -64,8 +63,6 @@ export class CollectionIndexView<Value, Key> extends IndexView<Value, Key, ReadO
       const rows = await readyIndex(reader, this.#shape.name, this.#name);
       const prefixField = asked === bounds ? 'prefix' : 'equals';
       const range = await rowRange(reader, rows, this.#shape, asked, false, prefixField);
-      await refuseMisfitOfRows(reader, this.#shape, rows, bounds, range);
-      await checkOfRows(this.#shape, rows, bounds, prefixField, limits)?.(false);
       const target = { rows, range, fields: wholeFieldsOf(asked) };
       const clearing = await Clearing.begin(this.#deps, where, limits);
       for await (const page of pagesOf(reader, range, rowsPerPage, rowsPerPage))

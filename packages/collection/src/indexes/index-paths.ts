@@ -1,4 +1,5 @@
 // The paths of a value's type, so that an index on a field which the type lacks does not compile.
+import type { Spelled, Steps } from '../rows/path.ts';
 
 /** What a field has to be for its entry to be in an index. */
 export type IndexPart = string | number | bigint | boolean | Uint8Array | Date;
@@ -19,12 +20,12 @@ type PathsOf<Value, Depth extends readonly unknown[]> = unknown extends Value
           : never;
 
 type PathsThrough<Name extends string | number, Field, Depth extends readonly unknown[]> =
-  PathTo<Name, Field> | `${Name}.${PathsOf<Field, [...Depth, unknown]>}`;
+  PathTo<Name, Field> | `${Spelled<Name>}.${PathsOf<Field, [...Depth, unknown]>}`;
 
 type PathTo<Name extends string | number, Field> = unknown extends Field
-  ? `${Name}`
+  ? Spelled<Name>
   : Field extends IndexPart
-    ? `${Name}`
+    ? Spelled<Name>
     : never;
 
 /** The paths, such as `'profile.joined'`, of the fields of a value that an index can have. Any string for a value of unknown type. */
@@ -45,7 +46,7 @@ type ElementPathsOf<Value, Depth extends readonly unknown[]> = unknown extends V
         : never;
 
 type ElementPathsThrough<Name extends string | number, Element, Depth extends readonly unknown[]> =
-  PathTo<Name, Element> | `${Name}.${ElementPathsOf<Element, [...Depth, unknown]>}`;
+  PathTo<Name, Element> | `${Spelled<Name>}.${ElementPathsOf<Element, [...Depth, unknown]>}`;
 
 /** The paths that a field with `each` can have. They may end at an array or a Set, as `'tags'` does, or lead through one, as `'lines.sku'`. */
 export type ElementPath<Value> = [Value] extends [string | Uint8Array] ? string : ElementPathsOf<ElementOf<Value>, []>;
@@ -53,9 +54,9 @@ export type ElementPath<Value> = [Value] extends [string | Uint8Array] ? string 
 /** What an index can hold of the field at a path. */
 type PartAt<Value, Path extends string> = unknown extends Value
   ? IndexPart
-  : Path extends `${infer Name}.${infer Rest}`
-    ? PartAt<Property<Value, Name>, Rest>
-    : PartOf<Property<Value, Path>>;
+  : Steps<Path>[1] extends ''
+    ? PartOf<Property<Value, Steps<Path>[0]>>
+    : PartAt<Property<Value, Steps<Path>[0]>, Steps<Path>[1]>;
 
 type PartOf<Field> = unknown extends Field ? IndexPart : Extract<Field, IndexPart>;
 

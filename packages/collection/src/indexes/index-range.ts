@@ -15,7 +15,6 @@ import {
   type Span,
   spanOfParts,
 } from '../entries/part-bounds.ts';
-import type { KindCheck } from '../rows/bound-kinds.ts';
 import type { IndexRange, IndexValue } from './index-calls.ts';
 import { checkedFields } from './index-row.ts';
 
@@ -23,8 +22,6 @@ import { checkedFields } from './index-row.ts';
 export interface RowRange extends StoredRange {
   /** Takes each page of rows, where only they can tell whether a bound does what it seems to. */
   readonly inspect?: ((rows: readonly { readonly key: Uint8Array }[]) => void) | undefined;
-  /** Follows the pages of rows, if a check is due. */
-  readonly check?: KindCheck | undefined;
 }
 
 /** Whether an argument is an object of bounds, and not the fields to look for. */

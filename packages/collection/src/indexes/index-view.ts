@@ -14,7 +14,6 @@ import { partsIn } from '../entries/part-bounds.ts';
 import { preparedNow } from '../entries/prepared-items.ts';
 import { indexCalls } from '../observed-calls.ts';
 import { Aggregation, aggregateOptions } from '../rows/aggregation.ts';
-import { checkOfRows } from '../rows/bound-kinds.ts';
 import { aggregateKeys, selectedPairs } from '../rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from '../rows/where.ts';
 import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
@@ -216,13 +215,11 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
 
   async get(fields: IndexValue, options?: Options): Promise<Value | undefined> {
     const pair = await this.#admitFind('get', fields, options);
-    if (pair === undefined) await this.#checkMiss('get', fields, options);
     return pair && this.#shape.valueIn(pair);
   }
 
   async getEntry(fields: IndexValue, options?: Options): Promise<Entry<Value, Key> | undefined> {
     const pair = await this.#admitFind('getEntry', fields, options);
-    if (pair === undefined) await this.#checkMiss('getEntry', fields, options);
     return pair && this.#shape.entryOf(pair);
   }
 
@@ -258,7 +255,6 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
         !totals.isCount || !selection.trustsLastingRows || range.inspect || ownRowsOf(reader.ownWrites, rows);
       for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
         range.inspect?.(page);
-        if (range.check !== undefined) await range.check(page.length > 0);
         const certain = page.filter((row) => selection.isCertain(row));
         if (totals.isCount) totals.addCount(certain.length);
         else
@@ -356,12 +352,6 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
   #admitFind(call: string, given: IndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {
     const find = () => this.#find(call, given, options);
     return this.#source.admit?.({ ...options }, 1, find) ?? find();
-  }
-
-  #checkMiss(call: string, fields: IndexValue, options: Options | undefined): Promise<void> | undefined {
-    const rows = (this.#source.knownIndexes ?? knownThrough(this.#shape)).get(this.#knownAs)?.rows;
-    if (rows === undefined || !rows.canHold(partsIn(fields))) return undefined;
-    return checkOfRows(this.#shape, rows, { equals: fields }, call, { ...options })?.(false);
   }
 
   async *#scan<Item>(
@@ -484,9 +474,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     const shape = this.#shape as CollectionShape<unknown, Key>;
     const range =
       planned?.rows === rows ? planned.range : await rowRange(reader, rows, shape, asked, isReverse, prefixField);
-    const check = checkOfRows(shape, rows, bounds, prefixField, limits);
-    const checked: RowRange = check === undefined ? range : { ...range, check };
-    return { fields: wholeFieldsOf(asked), limit, range: checked, reader, rows, signal: limits.signal };
+    return { fields: wholeFieldsOf(asked), limit, range, reader, rows, signal: limits.signal };
   }
 
   /** The entries of a range, as far as their rows lie in `rest`. A run has to be read to its end before the next is asked for. */
@@ -505,7 +493,6 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     const reading = { reader, rows, selection: new RowSelection(rows, range, fields), selector, shape: this.#shape };
     for await (const page of this.#rowPages(reader, rows, first.range, first.pairs, maxPageRows)) {
       range.inspect?.(page);
-      if (range.check !== undefined) await range.check(page.length > 0);
       yield within(budget, await entriesOfRows(reading, page));
       if (budget.left === 0) return;
     }

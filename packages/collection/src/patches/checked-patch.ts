@@ -1,6 +1,6 @@
 // From the argument of `patch` to a patch as data.
 import { isPlainObject } from '@flotilla/runtime';
-import { isPatchPath, type Patch, type Sum } from '@flotilla/txn-format';
+import { isPatchPath, namesOf, type Patch, pathOf, type Sum } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown, shownKind } from '../call-options.ts';
 import { checkPathLength } from '../path-length.ts';
 
@@ -91,8 +91,9 @@ function checkApart(paths: readonly string[]): void {
     all.add(path);
   }
   for (const path of paths) {
-    for (let dot = path.indexOf('.'); dot >= 0; dot = path.indexOf('.', dot + 1)) {
-      const outer = path.slice(0, dot);
+    const names = namesOf(path);
+    for (let length = 1; length < names.length; length += 1) {
+      const outer = pathOf(names.slice(0, length));
       if (all.has(outer)) throw invalid(`patch: changes both ${shown(outer)} and ${shown(path)}`);
     }
   }

@@ -1,6 +1,6 @@
 import { isPlainObject } from '@flotilla/runtime';
 import type { KeyPatch, TransactionError } from '@flotilla/txn-client';
-import { applyPatch, type Patch, type PatchRefusal, patchStored, type SentPatch } from '@flotilla/txn-format';
+import { applyPatch, namesOf, type Patch, type PatchRefusal, patchStored, type SentPatch } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { rethrowFor } from '../entries/entry-change.ts';
@@ -106,7 +106,7 @@ class CheckedPatch extends EntryPatch implements KeyPatch {
 /** Refuses a patch that writes a field which the schema strips. */
 function checkKept({ set = {}, sums }: Patch, given: unknown, output: unknown): void {
   for (const path of [...sums.map((sum) => sum.path), ...Object.keys(set)]) {
-    const names = path.split('.');
+    const names = namesOf(path);
     // A later patch of the transaction may have removed the field.
     if (path === '' || partAt(given, names) === undefined) continue;
     for (const [at, name] of names.entries()) {
@@ -122,7 +122,7 @@ function checkKept({ set = {}, sums }: Patch, given: unknown, output: unknown): 
 /** A field lies as much deeper in the value as its path is long. In the patch, whose own depth is checked, it lies two levels deep. */
 function checkDepths<Value, Key>(shape: CollectionShape<Value, Key>, { set = {} }: Patch): void {
   for (const [path, field] of Object.entries(set)) {
-    const names = typeof field === 'object' && field !== null ? path.split('.') : [];
+    const names = typeof field === 'object' && field !== null ? namesOf(path) : [];
     if (names.length > 2) shape.uncheckedContent(names.reduceRight((inner, name) => ({ [name]: inner }), field));
   }
 }

@@ -2,6 +2,7 @@
 import type { IndexPart } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import type { ExpiryOptions } from '../entries/write-expiry.ts';
+import type { Spelled } from '../rows/path.ts';
 
 type Leaf = IndexPart | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> | RegExp;
 
@@ -23,7 +24,7 @@ type FieldsOf<Value, Before extends string = '', Depth extends readonly unknown[
           ? FieldsThrough<`${Before}${number}`, Item, false, Depth>
           : {
               [Name in keyof Value & (string | number)]: FieldsThrough<
-                `${Before}${Name}`,
+                `${Before}${Spelled<Name>}`,
                 Value[Name],
                 Record<never, never> extends Pick<Value, Name> ? true : false,
                 Depth

@@ -2,6 +2,8 @@
 import { isPlainObject } from '@flotilla/runtime';
 import { withinRowLimits } from '@flotilla/txn-client';
 import {
+  asReadFromJson,
+  type Field,
   type Grouping,
   type GroupTotals,
   isFieldPath,
@@ -64,7 +66,9 @@ export class Aggregation {
 
   /** What `aggregate` resolves with. Its type follows from the options, and so is the caller's to name. */
   result<Result>(): Result {
-    const groups = this.totals.groups().map((group) => this.#resultOf(group));
+    const groups = this.totals
+      .groups()
+      .map((group) => this.#resultOf(this.#shape.hasJsonValues ? withJsonNumbers(group) : group));
     return (this.#isList.has('groupBy') ? groups : groups[0]) as Result;
   }
 
@@ -80,6 +84,13 @@ export class Aggregation {
     }
     return result;
   }
+}
+
+/** Long integers of JSON are compared as bigints. Those that a program can have stored as numbers are given back as such. */
+function withJsonNumbers({ count, group, max, min, sum }: GroupTotals): GroupTotals {
+  const asStored = (field: Field) => (typeof field === 'bigint' ? asReadFromJson(field) : field);
+  const sums = sum.map((total) => (Number.isSafeInteger(Number(total)) ? Number(total) : total));
+  return { count, group: group.map(asStored), sum: sums, min: min.map(asStored), max: max.map(asStored) };
 }
 
 function pathIn(given: unknown, option: string): string {

@@ -1,6 +1,6 @@
 // The operators of `where`. They carry a symbol, which no parsed JSON does, so that text from a request always stays a value.
 // A call checks their operands, since only it can name the field.
-import type { IndexPart } from '@flotilla/txn-format';
+import type { Comparable } from '@flotilla/txn-format';
 
 type OperatorName = 'gt' | 'gte' | 'lt' | 'lte' | 'startsWith' | 'oneOf' | 'has' | 'not' | 'anyOf' | 'allOf';
 
@@ -10,8 +10,9 @@ export interface Compared<Part> {
 }
 
 /** For the compiler alone: a test of the elements of a field. */
-export interface OfElements<Test> {
+export interface OfElements<Test, Paths = never> {
   readonly '~elements': Test;
+  readonly '~paths': Paths;
 }
 
 /** The type of a field without its literals. */
@@ -28,7 +29,7 @@ export type Widened<Part> = Part extends string
           : Part;
 
 type PathsIn<Test> =
-  Test extends Operator<unknown, infer Paths> ? Paths : Test extends IndexPart | null | undefined ? never : keyof Test;
+  Test extends Operator<unknown, infer Paths> ? Paths : Test extends Comparable | null | undefined ? never : keyof Test;
 
 /** A part of a condition. `Test` and `Paths` let the compiler check it against the type of the values. */
 export class Operator<Test = unknown, Paths = never> {
@@ -53,22 +54,22 @@ export function isOperator(value: unknown): value is Operator<unknown, unknown> 
 }
 
 /** The field is greater than this. */
-export function gt<Part extends IndexPart>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
+export function gt<Part extends Comparable>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
   return new Operator('gt', limit);
 }
 
 /** The field is at least this. */
-export function gte<Part extends IndexPart>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
+export function gte<Part extends Comparable>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
   return new Operator('gte', limit);
 }
 
 /** The field is less than this. */
-export function lt<Part extends IndexPart>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
+export function lt<Part extends Comparable>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
   return new Operator('lt', limit);
 }
 
 /** The field is at most this. */
-export function lte<Part extends IndexPart>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
+export function lte<Part extends Comparable>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
   return new Operator('lte', limit);
 }
 
@@ -78,18 +79,20 @@ export function startsWith(...beginning: [beginning: string]): Operator<Compared
 }
 
 /** The field equals one of the values of a list. An empty list selects nothing. */
-export function oneOf<const Part extends IndexPart | null>(
+export function oneOf<const Part extends Comparable | null>(
   ...values: [values: readonly Part[] | ReadonlySet<Part>]
 ): Operator<Part> {
   return new Operator('oneOf', values);
 }
 
-/** An element of the array or Set equals a value, or meets an operator. The path may lead through arrays, as `'lines.sku'` does. */
-export function has<const Test extends IndexPart | null | Operator>(...test: [test: Test]): Operator<OfElements<Test>> {
+/** One element of the array or Set passes the whole test: a value, an operator, or an object of paths that begin at the element. */
+export function has<const Test extends Comparable | null | object>(
+  ...test: [test: Test]
+): Operator<OfElements<Test, PathsIn<Test>>> {
   return new Operator('has', test);
 }
 
-/** The opposite of a value, an operator or a whole condition. It also holds where the field is missing. */
+/** The opposite of a value, an operator or a whole condition. It also holds where the field is missing, and for an array if no element passes. */
 export function not<const Test>(...test: [test: Test]): Operator<Test, PathsIn<Test>> {
   return new Operator('not', test);
 }

@@ -1,8 +1,9 @@
 // The types of `where` and `aggregate`, by which a path that the values lack, or a value of another type, does not compile.
-import type { IndexPart, TuplePart } from '@flotilla/txn-format';
+import type { Comparable, IndexPart, OrderedTemporal, TuplePart } from '@flotilla/txn-format';
 import type { Compared, OfElements, Operator, Widened } from './operators.ts';
+import type { Spelled, Steps } from './path.ts';
 
-type Leaf = IndexPart | ReadonlyMap<unknown, unknown> | RegExp;
+type Leaf = Comparable | ReadonlyMap<unknown, unknown> | RegExp;
 type List<Item> = readonly Item[] | ReadonlySet<Item>;
 type ElementOf<Field> = Field extends List<infer Item> ? Item : Field;
 
@@ -21,7 +22,7 @@ type PathsOf<Value, Depth extends readonly unknown[] = []> = unknown extends Val
           : never;
 
 type PathsThrough<Name extends string | number, Field, Depth extends readonly unknown[]> =
-  `${Name}` | `${Name}.${PathsOf<Field, [...Depth, unknown]>}`;
+  Spelled<Name> | `${Spelled<Name>}.${PathsOf<Field, [...Depth, unknown]>}`;
 
 /** Collections of text or bytes may hold JSON, of which their type says nothing. */
 type Shown<Value> = [Value] extends [Uint8Array] ? unknown : [Value] extends [string] ? unknown : Value;
@@ -47,38 +48,56 @@ type FieldAt<Value, Path, IsEach = false> = string extends Path
   ? unknown
   : Path extends ''
     ? Value
-    : Path extends `${infer Name}.${infer Rest}`
-      ? FieldAt<Property<Value, Name, IsEach>, Rest, IsEach>
-      : Property<Value, Path & string, IsEach>;
+    : FieldAt<Property<Value, Steps<Path>[0], IsEach>, Steps<Path>[1], IsEach>;
 
-type PartOf<Field> = unknown extends Field ? IndexPart : Extract<Field, IndexPart>;
+type PartOf<Field> = unknown extends Field ? Comparable : Extract<Field, Comparable>;
+
+/** What a path reaches, with the elements in the place of arrays. */
+type ElementAt<Value, Path> = ElementOf<FieldAt<Value, Path, true>>;
+
+type ElementPartAt<Value, Path> = PartOf<ElementAt<Shown<Value>, Path>>;
 
 type PartAt<Value, Path> = PartOf<FieldAt<Shown<Value>, Path>>;
 
 /** What an index holds of the field at a path. */
-export type IndexedPart<Value, Path, IsEach> = IsEach extends true
-  ? PartOf<ElementOf<FieldAt<Shown<Value>, Path, true>>>
-  : PartAt<Value, Path>;
+export type IndexedPart<Value, Path, IsEach> = Extract<
+  IsEach extends true ? ElementPartAt<Value, Path> : PartAt<Value, Path>,
+  IndexPart
+>;
 
-type Operand<Part, More> = Part | null | Compared<Widened<Part>> | More | Operator<Operand<Part, More>>;
+type TimeObject = Date | (OrderedTemporal & { readonly [Symbol.toStringTag]: `Temporal.${DatedName}` });
+type DatedName = 'Instant' | 'ZonedDateTime' | 'PlainDate' | 'PlainDateTime';
 
-type FieldTest<Part, Element> = Part | null | Operator<Operand<Part, OfElements<Operand<Element, never>>>>;
+/** What a field of this type can be compared with. A string or a number may be a time, unless its type names its values. */
+type Alike<Part> =
+  | Part
+  | (Part extends TimeObject ? TimeObject | string : never)
+  | (string extends Part ? TimeObject : never)
+  | (number extends Part ? bigint | TimeObject : never)
+  | (bigint extends Part ? number : never);
 
-type FieldTests<Value> = {
-  readonly [Path in PathsOf<Value> & string]?: FieldTest<
-    PartOf<FieldAt<Value, Path>>,
-    PartOf<ElementOf<FieldAt<Value, Path, true>>>
-  >;
-};
+type Operand<Part, More> = Alike<Part> | null | Compared<Widened<Alike<Part>>> | More | Operator<Operand<Part, More>>;
+
+type Has<Element> = OfElements<ElementTest<Element>, PathsOf<Element>>;
+
+type ElementTest<Element> =
+  | Operand<PartOf<Element>, never>
+  | OfElements<ElementTest<ElementOf<Element>>, PathsOf<ElementOf<Element>>>
+  | ([PathsOf<Element>] extends [never] ? never : FieldTests<Element>)
+  | Operator<ElementTest<Element>, PathsOf<Element>>;
+
+type FieldTest<Element> = Alike<PartOf<Element>> | null | Operator<Operand<PartOf<Element>, Has<Element>>>;
+
+type FieldTests<Value> = { readonly [Path in PathsOf<Value> & string]?: FieldTest<ElementAt<Value, Path>> };
 
 type WholeTest<Value> =
   | FieldTests<Value>
-  | Operand<PartOf<Value>, OfElements<Operand<PartOf<ElementOf<Value>>, never>>>
+  | Operand<PartOf<ElementOf<Value>>, Has<ElementOf<Value>>>
   | Operator<WholeTest<Value>, PathsOf<Value>>;
 
 /**
  * A condition on the values of a collection: an object of paths, all of which must hold, or an operator for the whole value. A plain value
- * means equality, and `null` also matches a missing field.
+ * means equality, and `null` also matches a missing field. A path through an array tests its elements.
  */
 export type Where<Value = unknown> =
   FieldTests<Shown<Value>> | Operator<WholeTest<Shown<Value>>, PathsOf<Shown<Value>>>;
@@ -93,8 +112,8 @@ export interface WhereOption<Value> {
 }
 
 /** The paths at which the values can have one of these types. The empty path is the value itself. */
-type PathTo<Value, Wanted, Path = PathsOf<Shown<Value>> | ''> = Path extends string
-  ? [Extract<PartAt<Value, Path>, Wanted>] extends [never]
+type PathTo<Value, Wanted, IsEach = false, Path = PathsOf<Shown<Value>> | ''> = Path extends string
+  ? [Extract<IsEach extends true ? ElementPartAt<Value, Path> : PartAt<Value, Path>, Wanted>] extends [never]
     ? never
     : Path
   : never;
@@ -106,30 +125,30 @@ interface KeyPart {
   readonly keyPart: number;
 }
 
-type TimeSource<Value> = PathTo<Value, Date | number | string> | KeyPart;
+type TimeSource<Value> = PathTo<Value, TimeObject | number | bigint | string> | KeyPart;
 
 /** What the entries of a group share: a field, a part of their tuple key, or the day or month of a time, as `'2024-03-31'` or `'2024-03'`. */
 export type GroupBy<Value = unknown> =
-  | PathTo<Value, IndexPart>
+  | PathTo<Value, Comparable>
   | KeyPart
   | { readonly day: TimeSource<Value>; readonly timeZone: string }
   | { readonly month: TimeSource<Value>; readonly timeZone: string };
 
 /** Bigints add up to a bigint, but no entries to the number 0. */
 type SumAt<Value, Path> =
-  unknown extends FieldAt<Shown<Value>, Path>
+  unknown extends ElementAt<Shown<Value>, Path>
     ? number
-    : [Extract<PartAt<Value, Path>, bigint>] extends [never]
+    : [Extract<ElementPartAt<Value, Path>, bigint>] extends [never]
       ? number
-      : bigint | ([Extract<PartAt<Value, Path>, number>] extends [never] ? 0 : number);
+      : bigint | ([Extract<ElementPartAt<Value, Path>, number>] extends [never] ? 0 : number);
 
 type Sums<Value, Paths> = Paths extends readonly (infer Path extends string)[]
   ? { readonly [One in Path]: SumAt<Value, One> }
   : SumAt<Value, Paths>;
 
 type Extremes<Value, Paths> = Paths extends readonly (infer Path extends string)[]
-  ? { readonly [One in Path]: PartAt<Value, One> | null }
-  : PartAt<Value, Paths> | null;
+  ? { readonly [One in Path]: ElementPartAt<Value, One> | null }
+  : ElementPartAt<Value, Paths> | null;
 
 type KeyPartOf<Key, At> = Key extends readonly unknown[] ? (At extends keyof Key ? Key[At] : TuplePart) : TuplePart;
 
@@ -149,21 +168,21 @@ type TotalsOf<Value, Sum, Min, Max> = { readonly count: number } & IfAsked<Sum, 
 
 /** Which totals `aggregate` gives beside the count. A list of paths gives an object with a total for each. */
 export interface TotalsOptions<Sum, Min, Max, By> {
-  /** Adds up the numbers at a path, and passes over other fields. */
+  /** Adds up the numbers at a path, and refuses any other field but null. A whole total that a number would round is a bigint. */
   readonly sum?: Sum;
-  /** The lowest field in the order of an index; `null` if no entry has one. */
+  /** The lowest field; `null` if no entry has one. */
   readonly min?: Min;
-  /** The highest field in the order of an index; `null` if no entry has one. */
+  /** The highest field; `null` if no entry has one. */
   readonly max?: Max;
   /** Gives a list of up to 10,000 groups, in the order of `group`. */
   readonly groupBy?: By;
 }
 
 /** What `sum` takes. */
-export type SumPaths<Value> = OneOrMore<PathTo<Value, number | bigint>>;
+export type SumPaths<Value> = OneOrMore<PathTo<Value, number | bigint, true>>;
 
 /** What `min` and `max` take. */
-export type FieldPaths<Value> = OneOrMore<PathTo<Value, IndexPart>>;
+export type FieldPaths<Value> = OneOrMore<PathTo<Value, Comparable, true>>;
 
 /** What `groupBy` takes. */
 export type Groupings<Value> = OneOrMore<GroupBy<Value>>;

@@ -4,20 +4,21 @@ import { types } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime';
 import { withinRowLimits } from '@flotilla/txn-client';
 import {
+  asWrittenInJson,
   type Condition,
   ConditionBudget,
   decodeCondition,
   encodeCondition,
+  type Field,
+  isComparable,
   isFieldPath,
-  isIndexPart,
   matcherOf,
-  type RowField,
   type StoredPair,
+  timeOfLimit,
   valueMatcherOf,
 } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
-import { kindOf } from '../entries/part-bounds.ts';
 import { checkPathLength } from '../path-length.ts';
 import { isOperator, type Operator } from './operators.ts';
 
@@ -61,7 +62,7 @@ function isEmpty(condition: Condition): boolean {
   return condition.op === 'all' ? condition.of.every(isEmpty) : condition.op === 'any' && condition.of.some(isEmpty);
 }
 
-/** Reads one `where`. An object of paths counts only outside a field, so that an object from a request cannot stand in for a value. */
+/** Reads one `where`. An object of paths counts only outside a field or inside `has`, so that an object from a request cannot stand in for a value. */
 class WhereReader {
   readonly #shape: ValueShape;
   readonly #budget = new ConditionBudget();
@@ -74,14 +75,28 @@ class WhereReader {
     if (isOperator(given)) return this.#operator(given, '', 'where', depth, (one) => this.whole(one, depth + 1));
     if (!isPlainObject(given))
       throw invalid(`where: expected an object of paths and values, or an operator; got ${shown(given)}`);
+    return this.#paths(given, 'where', depth);
+  }
+
+  #paths(given: Readonly<Record<string, unknown>>, place: string, depth: number): Condition {
     this.#budget.take(depth);
     const of = Object.keys(given).map((path) => {
-      checkPathLength('where', path);
+      checkPathLength(place, path);
       if (path === '' || !isFieldPath(path))
-        throw invalid(`where: expected a path such as 'status' or 'profile.joined', got ${shown(path)}`);
-      return this.#test(given[path], path, `where: ${shown(path)}`, depth + 1);
+        throw invalid(`${place}: expected a path such as 'status' or 'profile.joined', got ${shown(path)}`);
+      return this.#test(given[path], path, `${place}: ${shown(path)}`, depth + 1);
     });
     return of.length === 1 ? (of[0] as Condition) : { op: 'all', of };
+  }
+
+  /** An object of paths matches only elements that are objects, so that one from a request selects nothing among strings. */
+  #element(given: unknown, place: string, depth: number): Condition {
+    if (isOperator(given))
+      return this.#operator(given, '', place, depth, (one) => this.#element(one, place, depth + 1));
+    if (!isPlainObject(given)) return this.#test(given, '', place, depth);
+    if (Object.keys(given).length === 0) throw invalid(`${place}: an object needs at least one path`);
+    this.#budget.take(depth);
+    return { op: 'record', path: '', of: this.#paths(given, place, depth + 1) };
   }
 
   /** `place` begins the message of an error. */
@@ -109,7 +124,7 @@ class WhereReader {
       case 'not':
         return { op, of: inner(operand) };
       case 'has':
-        return { op, path, of: this.#test(operand, '', `${place}: has`, depth + 1) };
+        return { op, path, of: this.#element(operand, `${place}: has`, depth + 1) };
       case 'oneOf':
         if (!Array.isArray(operand) && !types.isSet(operand)) throw refusal('one array of values');
         return { op, path, fields: Array.from(operand, (one) => this.#field(one, `${place}: oneOf`)) };
@@ -125,21 +140,24 @@ class WhereReader {
     }
   }
 
-  #field(given: unknown, place: string): RowField {
-    if (given !== null && !isIndexPart(given)) {
-      const wanted = 'null, a string, a number, a bigint, a boolean, bytes or a Date';
+  #field(given: unknown, place: string): Field {
+    if (given !== null && !isComparable(given)) {
+      const wanted = 'null, a string, a number, a bigint, a boolean, bytes, a Date or a Temporal time';
       throw invalid(`${place}: expected ${wanted}; got ${shown(given)}${hintFor(given)}`);
     }
     this.#budget.takeField(given);
-    if (given === null) return null;
-    if (!this.#shape.hasJsonValues || (typeof given !== 'object' && typeof given !== 'bigint')) return given;
-    const advice = 'give a number or a string, as the field is stored';
-    throw invalid(`${place}: the values are JSON, so no field is ${kindOf(given)}; ${advice}`);
+    if (given === null || !this.#shape.hasJsonValues) return given;
+    if (typeof given === 'number') return asWrittenInJson(given);
+    if (typeof given !== 'object' || timeOfLimit(given) !== undefined) return given;
+    const kind = types.isUint8Array(given) ? 'bytes' : 'a PlainTime';
+    throw invalid(
+      `${place}: the values are JSON, so no field is ${kind}; give a number or a string, as the field is stored`,
+    );
   }
 }
 
 function hintFor(given: unknown): string {
-  if (Array.isArray(given)) return '. oneOf takes a list of values, and has looks into an array';
+  if (Array.isArray(given)) return '. oneOf takes a list of values';
   return isPlainObject(given)
     ? ". Operators are functions, such as gte(1), and a nested field has a path, such as 'a.b'"
     : '';

@@ -1,7 +1,7 @@
 // A typed day may stand for a Date or a string, and typed digits for a number or a bigint. A range of an index has bounds of one type, so
 // the entries at both ends of the index decide.
 import { types } from 'node:util';
-import { decodedContent, valueAt } from '@flotilla/txn-format';
+import { decodedContent, namesOf, valueAt } from '@flotilla/txn-format';
 import { fieldsOfTexts } from '../indexes/field-text.ts';
 import type { IndexInfo, IndexPart } from '../indexes/index-calls.ts';
 import type { CollectionSample } from './collection-kinds.ts';
@@ -17,7 +17,7 @@ export async function boundOfTexts(
   const fields = await fieldsOfTexts(texts, async () => index);
   return fields.map((field, at) => {
     const [text = '', path] = [texts[at], index?.on[at]];
-    const stored = path === undefined ? [] : values.flatMap((value) => valueAt(value, path.split('.')) ?? []);
+    const stored = path === undefined ? [] : values.flatMap((value) => valueAt(value, namesOf(path)) ?? []);
     if (stored.length === 0) return field;
     if (/^-?\d+$/.test(text) && stored.every((one) => typeof one === 'bigint')) return BigInt(text);
     if (!looksLikeTime(text)) return field;
@@ -29,5 +29,5 @@ export async function boundOfTexts(
 }
 
 function isUtcText(field: unknown): field is string {
-  return dateOfIso(field) !== undefined && /^[^T]+$|Z$/.test(field as string);
+  return dateOfIso(field) !== undefined && /^[^T ]+$|T.*Z$/.test(field as string);
 }

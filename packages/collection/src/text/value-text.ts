@@ -7,6 +7,8 @@ import { dateOfText } from './time-text.ts';
 /** The functions that a text may call, by their names. */
 export type TextCalls = ReadonlyMap<string, (...operands: never[]) => unknown>;
 
+type NumberReader = (text: string) => number | bigint;
+
 /** The typed arrays of structured values, by their names. */
 export const typedArrays: ReadonlyMap<string, { from(elements: never): ArrayLike<number | bigint> }> = new Map(
   [
@@ -46,8 +48,8 @@ const tokens = {
  *
  * @throws {TransactionError} with code `invalidArgument` that says what was expected where.
  */
-export function valueOfText(text: string, calls: TextCalls = new Map()): unknown {
-  return new ValueReader(text, calls).whole();
+export function valueOfText(text: string, calls: TextCalls = new Map(), readNumber: NumberReader = numberOf): unknown {
+  return new ValueReader(text, calls, readNumber).whole();
 }
 
 /** A tuple as `tupleTextOf` shows it: `["user", 7, 12n, true, 0x00ff]`. @throws {TransactionError} with code `invalidArgument`. */
@@ -60,9 +62,11 @@ export function tupleOfText(text: string): TupleKey {
 class ValueReader {
   readonly #text: string;
   readonly #calls: TextCalls;
+  readonly #readNumber: NumberReader;
   #at = 0;
 
-  constructor(text: string, calls: TextCalls) {
+  constructor(text: string, calls: TextCalls, readNumber: NumberReader) {
+    this.#readNumber = readNumber;
     this.#text = text;
     this.#calls = calls;
   }
@@ -85,7 +89,7 @@ class ValueReader {
     const field = this.#token(tokens.field);
     if (field !== undefined) return field.startsWith('Date') ? dateOfText(field.slice(5, -1)) : fieldOfText(field);
     const number = this.#token(tokens.number);
-    if (number !== undefined) return numberOf(number);
+    if (number !== undefined) return this.#readNumber(number);
     const buffer = this.#token(tokens.buffer);
     if (buffer !== undefined) return fieldOfBuffer(buffer);
     const regExp = this.#token(tokens.regExp);

@@ -64,6 +64,8 @@ export function applyPatch(present: unknown, patch: Patch, checksBounds = true):
     const last = names.pop() as string;
     let holder: unknown = value;
     for (const [at, name] of names.entries()) {
+      if (Array.isArray(holder) && !position.test(name))
+        return refused(`${fieldTextUpTo(names, at)} is no position that its array has`, path);
       holder = fieldOf(holder, name);
       if (holder !== undefined && !hasFields(holder)) return refused(`${fieldTextUpTo(names, at)} has no fields`, path);
     }
