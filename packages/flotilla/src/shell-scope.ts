@@ -2,7 +2,7 @@
 // the database recognises their errors.
 import type { OpenedDirectory } from '@flotilla/embedded/shared';
 import type { Runtime } from '@flotilla/runtime';
-import { allOf, anyOf, deleteEntry, gt, gte, has, lt, lte, not, oneOf, startsWith } from '@flotilla/transaction';
+import { allOf, anyOf, deleteEntry, gt, gte, has, lt, lte, not, oneOf, path, startsWith } from '@flotilla/transaction';
 import { connectOver } from './connect.ts';
 import type { Database } from './database.ts';
 import { databaseOver } from './database-over.ts';
@@ -12,7 +12,7 @@ export { openSharedDirectory } from '@flotilla/embedded/shared';
 /** The names that the prompt has. */
 export type ShellScope = { readonly db: Database } & Readonly<Record<string, unknown>>;
 
-const imported = { allOf, anyOf, deleteEntry, gt, gte, has, lt, lte, not, oneOf, startsWith };
+const imported = { allOf, anyOf, deleteEntry, gt, gte, has, lt, lte, not, oneOf, path, startsWith };
 
 /** Closing `db` closes the directory. */
 export function scopeOfDirectory({ close, metrics, reach }: OpenedDirectory, timeoutMs: number): ShellScope {

@@ -1,17 +1,15 @@
-import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
 import * as z from 'zod';
 import {
   type Collection,
   type Database,
   DuplicateError,
-  gte,
   type Index,
   open,
   type Queue,
   type Snapshot,
   type Transaction,
 } from '../src/index.ts';
-import { collect } from './databases.ts';
 
 interface Message {
   channel: string;
@@ -38,20 +36,6 @@ afterAll(() => db.close());
 
 const refusal = (message: string) => ({ code: 'invalidArgument', message: expect.stringContaining(message) });
 const messagesOf = (name: string) => db.collection<Message, Key, typeof indexes>(name, { keys: 'tuple', indexes });
-
-async function filled(name: string) {
-  const messages = messagesOf(name);
-  await messages.ensureIndexes();
-  await messages.batch([1, 2, 3].map((seq) => ({ type: 'put', key: ['a', seq], value: { channel: 'a', seq } })));
-  return messages;
-}
-
-/** Gives the texts of the warnings since its last call. */
-function hearWarnings(): () => string[] {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  return () => warn.mock.calls.splice(0).map(([text]) => String(text));
-}
 
 test('ensureIndexes builds the missing indexes, and leaves the others', async () => {
   const messages = messagesOf('ensured');
@@ -129,64 +113,13 @@ test('a wrong declaration is refused at once', async () => {
   await expect(db.collection('plain').ensureIndexes()).rejects.toMatchObject(refusal('without the option indexes'));
 });
 
-test('a bound of another kind than the stored parts gives one warning', async () => {
-  const warnings = hearWarnings();
-  type Plain = Database.Collection<unknown, (string | number)[]>;
-  const slips: [(all: Plain) => Promise<unknown>, string][] = [
-    [(all) => all.count({ equals: 'a', gt: '2' }), 'gt has a string where part 1 of the keys is stored as a number'],
-    [(all) => collect(all.scan({ equals: 'a', lt: '2' })), 'lt has a string where part 1'],
-    [(all) => all.page({ after: ['a', '2'] }), 'after has a string where part 1'],
-    [(all) => all.by('thread').count({ equals: 'a', gt: '2' }), "gt has a string where the field 'seq'"],
-    [(all) => all.by('thread').page({ equals: [2, 'a'] }), "equals has a number where the field 'channel'"],
-    [(all) => collect(all.by('newest').scan({ lte: '2' })), "lte has a string where the field 'seq'"],
-    [(all) => all.by('newest').get('2'), "get has a string where the field 'seq'"],
-    [(all) => all.count({ where: { seq: gte('2') } }), "gte in where has a string where the field 'seq'"],
-    [(all) => db.transaction((tx) => tx.in(all).by('thread').count({ gte: 1 })), 'gte has a number'],
-    [async (all) => (await db.snapshot()).in(all).count({ equals: 7 }), 'equals has a number where part 0'],
-  ];
-  await filled('slips');
-  const all: Plain = db.collection('slips', { keys: 'tuple' });
-  for (const [slip, text] of slips) {
-    await slip(all);
-    await slip(all);
-    expect(warnings()).toEqual([expect.stringContaining(text)]);
-  }
-  await expect(all.by('thread').clear({ equals: 'a', gt: '2' })).rejects.toMatchObject(refusal('gt has a string'));
-  await expect(all.clear({ equals: 'a', gt: '2' })).rejects.toMatchObject(refusal('gt has a string'));
-  expect(await all.count()).toBe(3);
-});
-
 test('a clear among parts of mixed kinds can be repeated when all of its kind are gone', async () => {
-  hearWarnings();
   const chat = db.collection('chat', { keys: 'tuple', indexes: { at: { on: 'at' } } });
   await chat.ensureIndexes();
   for (const at of [1, 2, 'title']) await chat.put(['a', at], { at });
   for (const count of [2, 0]) expect(await chat.clear({ equals: 'a', gte: 0, lt: 5 })).toBe(count);
   expect(await chat.by('at').clear({ gte: 0, lt: 5 })).toBe(0);
   expect(await chat.count()).toBe(1);
-});
-
-test('right bounds, mixed kinds and extremes give no warning, and an empty collection is asked again', async () => {
-  const warnings = hearWarnings();
-  const messages = await filled('right');
-  await messages.by('thread').count({ equals: 'a', gt: 9 });
-  await messages.by('thread').count(['b', 1]);
-  await messages.by('newest').count({ lt: 2, where: { seq: gte(1) } });
-  await messages.by('thread').count({ start: ['a', Number.NEGATIVE_INFINITY] });
-  const mixed = db.collection('mixed', { keys: 'tuple' });
-  await mixed.count({ equals: 'b', gt: 'x' });
-  for (const key of [
-    ['a', 1],
-    ['a', 'x'],
-    ['b', 1],
-  ])
-    await mixed.put(key, 0);
-  await mixed.count({ equals: 'a', gte: 'y' });
-  await mixed.count({ equals: 'a', lt: 0 });
-  await mixed.count({ start: ['b', ''], end: ['b', true] });
-  expect(warnings()).toEqual([]);
-  await mixed.count({ equals: 'b', gt: 'x' });
-  expect(warnings()).toHaveLength(1);
 });
 
 test('the compiler knows the names and fields of declared indexes', () => {

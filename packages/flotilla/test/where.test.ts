@@ -14,6 +14,7 @@ import {
   not,
   oneOf,
   open,
+  path,
   startsWith,
   type Where,
 } from '../src/index.ts';
@@ -61,6 +62,19 @@ test.each<[Where<Order>, number[]]>([
   [{ tags: not(has(startsWith(''))) }, [2, 3]],
   [{ 'lines.count': has(allOf(gt(1), lt(5))) }, []],
   [{ 'lines.sku': has('b'), 'lines.0.sku': 'a' }, [1]],
+  [{ tags: 'gift' }, [1]],
+  [{ tags: not('gift') }, [2, 3]],
+  [{ 'lines.sku': null }, []],
+  [{ 'lines.sku': not('a') }, [2, 3]],
+  [{ 'lines.sku': 'a', 'lines.count': 5 }, [1]],
+  [{ lines: has({ sku: 'a', count: 5 }) }, []],
+  [{ lines: has({ sku: 'b', count: gt(1) }) }, [1]],
+  [{ lines: has(anyOf({ sku: 'c' }, not({ count: 1 }))) }, [1]],
+  [{ cents: gte(20n) }, [2, 3]],
+  [{ at: gte('2024-02-01 00:30+01') }, [1, 2]],
+  [{ at: new Date('2024-02-01T12:00Z') }, [2]],
+  [{ at: lt(Temporal.PlainDate.from('2024-02-01')) }, [1, 3]],
+  [{ at: gt(Temporal.ZonedDateTime.from('2024-02-01T00:30[Europe/Paris]')) }, [2]],
   [anyOf({ status: 'done' }, { cents: anyOf(40, lt(0)) }), [2, 3]],
   [not({ status: 'open', cents: 10 }), [2, 3]],
 ])('where %o selects %o', async (where, numbers) => {
@@ -80,7 +94,8 @@ test('what comes from a request stays a value, and mistakes are refused by every
     [{ status: undefined }, "where: 'status': expected null, a string"],
     [{ status: parsed }, 'Operators are functions'],
     [{ status: not({ a: 1 }) }, 'Operators are functions'],
-    [{ tags: has({} as never) }, "'tags': has: expected null"],
+    [{ tags: has({}) }, "'tags': has: an object needs at least one path"],
+    [{ tags: has({ a: { b: 1 } }) as never }, "'tags': has: 'a': expected null"],
     [{ status: ['open'] }, 'oneOf takes a list'],
     [parsed, "'operands'"],
     [{ ...anyOf({ cents: 1 }), status: 'open' }, "'operands'"],
@@ -89,7 +104,8 @@ test('what comes from a request stays a value, and mistakes are refused by every
     [{ cents: Number.NaN }, 'got NaN'],
     [{ cents: oneOf([1, undefined as never]) }, 'oneOf: expected'],
     [{ status: oneOf('open' as never) }, 'oneOf takes one array of values'],
-    [{ at: gte(new Date()) }, 'the values are JSON, so no field is a Date'],
+    [{ at: gte(Buffer.of(1)) }, 'the values are JSON, so no field is bytes'],
+    [{ at: gte(Temporal.Duration.from('P1D') as never) }, 'gte: expected'],
     [{ 'a..b': 1 }, 'expected a path'],
     [cyclic, 'more than 16 levels'],
     [anyOf(...Array.from({ length: 300 }, (_, cents) => ({ cents }))), 'more than 256 operators'],
@@ -185,6 +201,55 @@ test('a condition sees what a schema has given, what a codec decodes, and the ty
   expectTypeOf(totals.sum).toEqualTypeOf<bigint | 0>();
 });
 
+test('clear deletes no field of another kind than its limit, and nothing for a path that every element has', async () => {
+  const logs = db.collection('logs');
+  const now = new Date();
+  await logs.put('text', { at: now.toISOString(), grants: [{ user: 'u1' }] });
+  await logs.put('number', { at: now.getTime(), grants: [] });
+  await logs.put('old', { at: '2001-01-01 00:00:00+00', grants: [{ user: 'u2' }] });
+  const monthAgo = now.getTime() - 30 * 86_400_000;
+  expect(await logs.clear({ where: { at: lt(monthAgo) } })).toBe(0);
+  expect(await logs.clear({ where: { 'grants.user': null } })).toBe(0);
+  expect(await logs.clear({ where: { at: lt(new Date(monthAgo)) } })).toBe(1);
+  expect(await collect(logs.keys())).toEqual(['number', 'text']);
+});
+
+test('a long integer of JSON compares and adds up by its digits, and a stored number finds itself', async () => {
+  const [texts, posts] = [db.collection('posts', { values: 'text' }), db.collection<{ id: number }>('posts')];
+  const id = 1500000000000000121n;
+  for (const one of [id, id + 1n]) await texts.put(`${one}`, `{"id": ${one}}`);
+  await posts.put('number', { id: 2 ** 60 });
+  expect(await collect(posts.keys({ where: { id } }))).toEqual([`${id}`]);
+  expect(await collect(posts.keys({ where: { id: 2 ** 60 } }))).toEqual(['number']);
+  expect(await posts.aggregate({ where: { id: gte(id) }, sum: 'id' })).toEqual({ count: 2, sum: 2n * id + 1n });
+  expect(await posts.aggregate({ min: 'id', max: 'id' })).toEqual({ count: 3, min: 2 ** 60, max: id + 1n });
+});
+
+test('totals go through arrays, and sum names the entry whose field is no number', async () => {
+  const totals = await ordersOf().aggregate({ sum: 'lines.count', max: 'lines.sku' });
+  expect(totals).toEqual({ count: 3, sum: 6, max: 'b' });
+  expectTypeOf(totals.max).toEqualTypeOf<string | null>();
+  const bills = db.collection('bills');
+  for (const [key, cents] of Object.entries({ a: 1, b: null, c: '12.50' })) await bills.put(key, { cents });
+  await expect(bills.aggregate({ sum: 'cents' })).rejects.toMatchObject(refusal('"cents" of bills/c is a string'));
+  expect(await bills.aggregate({ where: { cents: gte(-Infinity) }, sum: 'cents' })).toEqual({ count: 1, sum: 1 });
+});
+
+test('path reaches names with dots in patches, conditions and totals', async () => {
+  const polls = db.collection<{ votes: Record<string, number>; 'v1.0'?: { n: number } }>('polls');
+  const address: string = 'ada@example.org';
+  await polls.put('a', { votes: { [address]: 1, '': 5 } });
+  await polls.patch('a', { increment: { [path('votes', address)]: 1 }, set: { [path('v1.0', 'n')]: 7 } });
+  expect(await polls.count({ where: { [path('votes', address)]: 2, [path('v1.0', 'n')]: gt(6) } })).toBe(1);
+  const totals = await polls.aggregate({ sum: path('votes', address), max: path('v1.0', 'n') });
+  expect(totals).toEqual({ count: 1, sum: 2, max: 7 });
+  expectTypeOf(totals.max).toEqualTypeOf<number | null>();
+  const both = polls.patch('a', { remove: [path('v1.0')], set: { [path('v1.0', 'n')]: 1 } });
+  await expect(both).rejects.toMatchObject(refusal('changes both'));
+  expect(await polls.patch('a', { remove: [path('votes', ''), path('v1.0')] })).toEqual({ votes: { [address]: 2 } });
+  expect(() => path('votes', undefined as never)).toThrow('a name is a string');
+});
+
 test('paths and values are checked by the compiler, and collections still fit their wider types', () => {
   type Json = string | number | boolean | null | Json[] | { [name: string]: Json };
   const orders = ordersOf();
@@ -197,8 +262,20 @@ test('paths and values are checked by the compiler, and collections still fit th
     orders.page({ where: { status: not(oneOf(['open', 'closed'])) } }),
     // @ts-expect-error: a number
     orders.by('status').scan({ where: { cents: gte('1') } }),
-    // @ts-expect-error: an array needs `has`
-    view.keys({ where: { tags: 'gift' } }),
+    // @ts-expect-error: the elements are strings
+    view.keys({ where: { tags: 1 } }),
+    // @ts-expect-error: the elements have no fields
+    view.keys({ where: { tags: has({ sku: 'a' }) } }),
+    // @ts-expect-error: no such path in an element
+    view.keys({ where: { lines: has({ sku: 'a', cuont: 1 }) } }),
+    // @ts-expect-error: a number
+    view.keys({ where: { lines: has({ count: '1' }) } }),
+    // @ts-expect-error: a status is no time
+    view.keys({ where: { status: new Date() } }),
+    // @ts-expect-error: no such path
+    orders.aggregate({ sum: path('buyer.joined') }),
+    // @ts-expect-error: an entry is in one group
+    orders.aggregate({ groupBy: 'lines.sku' }),
     // @ts-expect-error: the elements are strings
     view.by('status').page({ where: { tags: has(1) } }),
     // @ts-expect-error: no number
