@@ -210,18 +210,18 @@ export class ArchiveSupervisor {
   async #restart(ledger: Ledger, settings: ArchiveSettings, request: StartOptions): Promise<boolean> {
     const { allowsOutage = false, isUnattended = false, takeOver } = request;
     const isFresh = isUnattended && !allowsOutage;
-    const claiming = { isFresh, isUnused: isFresh, takeOver };
+    const acquiring = { isFresh, isUnused: isFresh, takeOver };
     // A program of release 0.5 tells only that it allows an outage.
     const beginsAnew = isUnattended || allowsOutage ? 'never' : 'atFirst';
     const isOrdered = ledger.record.order?.clusterId === ledger.clusterId;
     try {
       await this.#endWriter();
-      const writer = await this.#beginWriter({ ledger, settings, claiming, beginsAnew });
+      const writer = await this.#beginWriter({ ledger, settings, acquiring, beginsAnew });
       const outcome = await writer
         .outcomeOfStart({ allowsOutage, timeoutMs: startTimeoutMs })
         .catch((error: unknown) => {
           // A full target takes no file until the new `keep` has made room.
-          if (!isOrdered || !writer.isClaimed) throw error;
+          if (!isOrdered || !writer.hasOwnership) throw error;
         });
       if (outcome === 'trial') await this.#endWriter();
       return outcome !== 'trial';

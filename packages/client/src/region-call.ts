@@ -419,7 +419,7 @@ export class RegionCaller {
     const advice = learnFromRefusal(regionError, asked, directory.cache, (storeId) => channels.doubt(storeId));
     const text = `${request.name}: ${describeRefusal(regionError, asked.region.id)}`;
     const refusal = new RegionRefusalError(text, regionError);
-    // The caller waits for a claim as for a lock, without a request that admission would count.
+    // The caller waits for a reservation as for a lock, without a request that admission would count.
     if (regionError.serverIsBusy?.claim !== undefined) return { type: 'failed', error: refusal };
     const { retryAfterMs } = regionError.serverIsBusy ?? {};
     if (retryAfterMs !== undefined) return later(overloadedError(text, retryAfterMs, { cause: refusal }));

@@ -14,7 +14,7 @@ export interface LocalArchiveOptions {
   /** How long opening and closing wait for a target that does not answer. */
   readonly timeoutMs: number;
   /** What the preparation of the directory has found, and the timeline that the program has named. */
-  readonly claiming?: (Opening & { readonly takeOver: string | undefined }) | undefined;
+  readonly acquiring?: (Opening & { readonly takeOver: string | undefined }) | undefined;
 }
 
 const { Archives } = flotillapb;
@@ -74,7 +74,7 @@ export class LocalArchive {
       settings: options.settings,
       ledger,
       reach,
-      claiming: options.claiming,
+      acquiring: options.acquiring,
       beginsAnew: 'never',
       environment: process.env,
       warn: (text, kind = 'behind') => warn(archiveWarningCodes[kind], text),

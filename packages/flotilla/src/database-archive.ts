@@ -81,7 +81,7 @@ export class DatabaseArchive {
   }
 
   /** What the writer has to know of the opening. */
-  get claiming(): Opening & { readonly takeOver: string | undefined } {
+  get acquiring(): Opening & { readonly takeOver: string | undefined } {
     const { isFresh = false, isUnused = false, silentFileId } = this.#prepared ?? {};
     return { isFresh, isUnused, silentFileId, takeOver: this.#takeOver };
   }
@@ -127,7 +127,7 @@ export class DatabaseArchive {
       });
     try {
       using calls = new ArchiveCalls(reach);
-      const { isFresh, isUnused, takeOver } = this.claiming;
+      const { isFresh, isUnused, takeOver } = this.acquiring;
       const status = await calls.start(this.settings, { isUnattended: true, allowsOutage: !isFresh, takeOver, signal });
       if (status === undefined) return closeNode;
       // On a disk that does not last, a write is safe only once the new chain has its full backup.

@@ -3,7 +3,6 @@ import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { RequestKind } from '@flotilla/raftstore';
 import { assert, clientOf, noteWait, type Runtime } from '@flotilla/runtime';
 import { expiryOf } from '@flotilla/txn-format';
-import { type KeptKey, KeyClaims, type Writer } from './claims/key-claims.ts';
 import type { ClusterFeatures } from './cluster-features.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
@@ -18,6 +17,7 @@ import { checkRegion, type NamedKeys } from './region-check.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
 import { RequestScope, type SharedState } from './request-scope.ts';
 import { spanOfRequest, spanOfScan } from './request-span.ts';
+import { type KeptKey, KeyReservations, type Writer } from './reservations/key-reservations.ts';
 import { SchedulerTime } from './scheduler-time.ts';
 import { type LockQuery, lookUpLocks, scanLocks } from './steps/scan-locks.ts';
 import type { StoreHooks } from './store-hooks.ts';
@@ -50,8 +50,8 @@ export interface Change<Response> {
   readonly whenLatched?: (held: HeldKeys) => Promise<errorpb.Error | undefined> | undefined;
   /** Whether the decision depends on the safe point. */
   readonly needsSafePoint?: boolean;
-  /** Answers at once if another transaction's claim keeps one of the keys. Without this, the step waits briefly and is then refused. */
-  readonly whenClaimed?: ((kept: KeptKey) => Response) | undefined;
+  /** Answers at once if another transaction's reservation keeps one of the keys. Without this, the step waits briefly and is then refused. */
+  readonly whenReserved?: ((kept: KeptKey) => Response) | undefined;
 }
 
 const safePointUnknown = errorpb.Error.create({
@@ -82,7 +82,7 @@ const watchedForMs = 60_000;
  * Each decision is made in one turn, on the records that the leader has applied, and is written for the leader's term; a decision
  * that changes nothing is confirmed by a quorum instead, unless it is a write conflict.
  * Latches keep other requests from the same keys until the write is applied. A decision that would lock or write a key of another transaction's
- * claim is dropped, whoever has made it.
+ * reservation is dropped, whoever has made it.
  */
 export class RegionSteps {
   readonly storage: RegionStorage;
@@ -97,7 +97,7 @@ export class RegionSteps {
   readonly hits: ShortcutHits = createShortcutHits();
   readonly waiters: LockWaiters;
   readonly notes: TransactionNotes = new TransactionNotes();
-  readonly claims: KeyClaims;
+  readonly reservations: KeyReservations;
   readonly hooks: StoreHooks;
   readonly #shared: SharedState;
 
@@ -129,7 +129,7 @@ export class RegionSteps {
       features,
     };
     this.waiters = new LockWaiters(runtime);
-    this.claims = new KeyClaims(runtime, hooks.expire);
+    this.reservations = new KeyReservations(runtime, hooks.expire);
   }
 
   /** The time by which entries expire: the leader's wall clock, since timestamps run ahead of it after a restore. */
@@ -233,9 +233,9 @@ export class RegionSteps {
         return this.storage.confirm(context).then((error) => (error === undefined ? response : refuse(error)));
       }
       assertSound(scope.changes, held, response);
-      const kept = this.claims.firstKept(context.regionId, scope.changes.taken, request);
-      // Not awaited here, since the claim's own transaction needs the latches.
-      if (kept !== undefined) return change.whenClaimed?.(kept) ?? this.#changeBehind(kept, request, create, change);
+      const kept = this.reservations.firstKept(context.regionId, scope.changes.taken, request);
+      // Not awaited here, since the reservation's own transaction needs the latches.
+      if (kept !== undefined) return change.whenReserved?.(kept) ?? this.#changeBehind(kept, request, create, change);
       if (scope.changes.locked.length > 0) this.#noteClient(request);
       // Set in the turn in which the timestamp was computed, so that no read comes between.
       held.visibleFrom = computed?.() ?? 0n;
@@ -266,9 +266,10 @@ export class RegionSteps {
     create: (fields: Partial<Response>) => Response,
     change: Change<Response>,
   ): Promise<Response> {
-    const whenClaimed = ({ claim, key }: KeptKey) => create({ regionError: claim.refusal(key) } as Partial<Response>);
-    const again = () => this.change(request, create, { ...change, whenClaimed });
-    return this.claims.retryBriefly(whenClaimed(kept), contextOf(request), again);
+    const whenReserved = ({ reservation, key }: KeptKey) =>
+      create({ regionError: reservation.refusal(key) } as Partial<Response>);
+    const again = () => this.change(request, create, { ...change, whenReserved });
+    return this.reservations.retryBriefly(whenReserved(kept), contextOf(request), again);
   }
 
   /**

@@ -46,7 +46,7 @@ const noAnswers: Answers = { gets: none, scans: none };
  * Answers gets and scans. The reads of one request share their region check, confirmation and view; a single read is a request with one.
  *
  * An entry of a collection that has expired is left out. Its expiry is committed before the answer leaves, so that a later leader whose
- * clock is behind does not bring the entry back. Only a lock or a claim on the entry puts that commit off.
+ * clock is behind does not bring the entry back. Only a lock or a reservation on the entry puts that commit off.
  */
 export class SnapshotReads {
   readonly #steps: RegionSteps;

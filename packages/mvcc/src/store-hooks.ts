@@ -14,6 +14,6 @@ export interface StoreHooks extends IndexCheck {
   onLeading(context: kvrpcpb.Context): void;
   /** Hears of each such region that the store no longer leads. */
   onLeadingEnded(regionId: number): void;
-  /** Commits the expiry of entries, which a claim has put off. */
+  /** Commits the expiry of entries, which a reservation has put off. */
   expire(context: kvrpcpb.Context, keys: readonly Uint8Array[]): Promise<unknown>;
 }

@@ -28,7 +28,7 @@ const maxLocksOfOne = 4_096;
 const maxAnswerBytes = 4 * 1024 * 1024;
 const noKey = new Uint8Array(0);
 
-/** Tells operators which transactions hold locks and claims in the regions that a store leads. */
+/** Tells operators which transactions hold locks and reservations in the regions that a store leads. */
 export class StoreLockDiagnostics {
   readonly #steps: RegionSteps;
 
@@ -49,11 +49,12 @@ export class StoreLockDiagnostics {
     };
   }
 
-  /** Takes in that an operator ends a transaction. Its claims end here and now; its locks are left to the primary key. */
+  /** Takes in that an operator ends a transaction. Its reservations end here and now; its locks are left to the primary key. */
   announceAbort({ startVersion }: flotillapb.AnnounceAbortRequest): flotillapb.AnnounceAbortResponse {
-    const { claims, notes } = this.#steps;
+    const { reservations, notes } = this.#steps;
     notes.noteAbort(startVersion);
-    for (const claim of claims.live()) if (claim.age === startVersion) claims.end(claim, 'overruled');
+    for (const reservation of reservations.live())
+      if (reservation.age === startVersion) reservations.end(reservation, 'overruled');
     return {};
   }
 
@@ -105,7 +106,7 @@ export class StoreLockDiagnostics {
   }
 
   #gather(locks: readonly kvrpcpb.LockInfo[], mayRead: MayRead): Map<bigint, Held> {
-    const { claims, notes, waiters } = this.#steps;
+    const { reservations, notes, waiters } = this.#steps;
     const byStart = new Map<bigint, Held>();
     const heldBy = (start: bigint): Held => {
       const known = byStart.get(start);
@@ -122,17 +123,17 @@ export class StoreLockDiagnostics {
     for (const { clients, key, lockVersion } of waiters.obstacles())
       if (mayRead(key)) byStart.get(lockVersion)?.waiters.push(...clients.list());
     const readable = (names: readonly string[]) => names.map((name) => Buffer.from(name, 'latin1')).filter(mayRead);
-    for (const claim of claims.live()) {
-      // A claim that is not granted yet only waits, and is named among the waiters of what it waits for.
-      const parts = [...claim.parts.values()].filter(({ isGranted }) => isGranted).map(({ keys }) => keys);
+    for (const reservation of reservations.live()) {
+      // A reservation that is not granted yet only waits, and is named among the waiters of what it waits for.
+      const parts = [...reservation.parts.values()].filter(({ isGranted }) => isGranted).map(({ keys }) => keys);
       const keys = readable(parts.flatMap(({ read, written }) => [...written, ...read]));
       const ranges = readable(parts.flatMap((part) => part.ranges.map(({ start }) => start)));
       if (keys.length + ranges.length === 0) continue;
-      const held = heldBy(claim.age);
-      held.client ??= clientOf(claim.context);
+      const held = heldBy(reservation.age);
+      held.client ??= clientOf(reservation.context);
       for (const key of keys) held.claimedKeys.push(key);
       for (const key of ranges) held.claimedRanges.push(key);
-      for (const waiter of claims.waitersOf(claim)) if (mayRead(waiter.key)) held.waiters.push(waiter);
+      for (const waiter of reservations.waitersOf(reservation)) if (mayRead(waiter.key)) held.waiters.push(waiter);
     }
     return byStart;
   }

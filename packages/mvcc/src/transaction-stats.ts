@@ -30,7 +30,7 @@ export interface TransactionStats {
   readonly waitingClients: number;
   /** For how long a lock that is still there has kept others waiting. */
   readonly longestLockWaitSeconds?: number;
-  /** Claims that have their keys, at the moment. A claim counts once for each region. */
+  /** Reservations that have their keys, at the moment. A reservation counts once for each region. */
   readonly heldClaims?: number;
   /** How often each shortcut was taken. */
   readonly shortcutHits: Readonly<ShortcutHits>;
@@ -64,7 +64,7 @@ export function createShortcutHits() {
     feedGaps: 0,
     /** Subscriptions whose earlier changes were found through the raft log. */
     logBacklogs: 0,
-    /** Claims that have joined the line of a region in `KeyClaims`. */
+    /** Reservations that have joined the wait queue of a region in `KeyReservations`. */
     reservations: 0,
     /** Reads that `ConfirmedSnapshots` spared a quorum of their own. */
     confirmedSnapshots: 0,

@@ -4,8 +4,6 @@ import { isEntryKey } from '@flotilla/region';
 import { noteWait, type Runtime } from '@flotilla/runtime';
 import { hasTimeToLive, laterOf, leaderTimestamp, withFixedExpiry } from '@flotilla/txn-format';
 import { BackgroundScans } from './background-scans.ts';
-import { answerClaim } from './claim-requests.ts';
-import type { KeptKey, KeyClaims } from './claims/key-claims.ts';
 import { type ClusterFeatures, featuresOf, type HistoryFamilySource } from './cluster-features.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
 import { StoreSweepers } from './entries/store-sweepers.ts';
@@ -26,6 +24,8 @@ import { type Change, contextOf, emptyContext, RegionSteps } from './region-step
 import type { RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
 import { notePrewrite } from './request-span.ts';
+import { answerReservation } from './reservation-requests.ts';
+import type { KeptKey, KeyReservations } from './reservations/key-reservations.ts';
 import type { SchedulerTime } from './scheduler-time.ts';
 import { SnapshotReads } from './snapshot-reads.ts';
 import { commit, commitEach, resolveKey } from './steps/commit.ts';
@@ -90,7 +90,7 @@ export class TransactionStore {
   readonly nearby: NearbyReads;
   /** The sizes of collections and indexes. */
   readonly sizes: StoredSizes;
-  /** The calls of operators about locks and claims. */
+  /** The calls of operators about locks and reservations. */
   readonly lockDiagnostics: StoreLockDiagnostics;
   /** See the option of that name. */
   readonly defaultLifetimeMs: number;
@@ -102,7 +102,7 @@ export class TransactionStore {
   readonly #patches: PatchWriter;
   readonly #backgroundScans: BackgroundScans;
   readonly #waits: WaitTable;
-  readonly #claims: KeyClaims;
+  readonly #reservations: KeyReservations;
   readonly #counts = new TransactionCounts();
   #isClosed = false;
 
@@ -134,13 +134,13 @@ export class TransactionStore {
       onLeading: (context) => this.#backgroundScans.resume(context),
       onLeadingEnded: (regionId) => {
         this.#backgroundScans.forget(regionId);
-        this.#claims.forget(regionId);
+        this.#reservations.forget(regionId);
       },
     };
     const features = hasHistoryFamily === undefined ? (ofCluster ?? featuresOf(false)) : featuresOf(hasHistoryFamily);
     this.#steps = new RegionSteps({ features, hooks, limits, runtime, storage, time });
     this.time = this.#steps.schedulerTime;
-    this.#claims = this.#steps.claims;
+    this.#reservations = this.#steps.reservations;
     const writer = new EntryWriter(this.#steps);
     this.#patches = new PatchWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer, this.#counts);
@@ -165,7 +165,7 @@ export class TransactionStore {
   /** Answers clients that wait for locks. */
   close(): void {
     this.#isClosed = true;
-    this.#claims.close();
+    this.#reservations.close();
     this.#steps.waiters.wakeAll();
     this.entries.close();
     this.nearby.close();
@@ -187,7 +187,7 @@ export class TransactionStore {
    */
   noteLeadershipLost(regionIds: readonly number[]): void {
     for (const regionId of regionIds) {
-      this.#claims.forget(regionId);
+      this.#reservations.forget(regionId);
       this.#steps.waiters.forget(regionId);
       this.#steps.knowledge.forgetGarbage(regionId);
     }
@@ -202,7 +202,7 @@ export class TransactionStore {
       latchedKeys: latches.size,
       waitingClients: waiters.size,
       longestLockWaitSeconds: (this.lockDiagnostics.longestWait()?.forMs ?? 0) / 1_000,
-      heldClaims: this.#claims.heldCount,
+      heldClaims: this.#reservations.heldCount,
       shortcutHits: { ...hits },
     };
   }
@@ -229,8 +229,8 @@ export class TransactionStore {
   }
 
   async prewrite(asked: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {
-    // The run under an aborted claim may have no lock yet, whose rollback would stop it.
-    const age = this.#claims.of(asked)?.age;
+    // The run under an aborted reservation may have no lock yet, whose rollback would stop it.
+    const age = this.#reservations.of(asked)?.age;
     if (age !== undefined && this.#steps.notes.isAbortOrdered(age))
       return kvrpcpb.PrewriteResponse.create({ errors: [retryableError('an operator has aborted the transaction')] });
     if (asked.mutations.some(isPatch)) return this.#commitPatches(asked);
@@ -261,7 +261,7 @@ export class TransactionStore {
         return outcome.response;
       },
       computed: () => computed,
-      whenClaimed: givesWay ? (kept) => kvrpcpb.PrewriteResponse.create(this.#giveWay(kept)) : undefined,
+      whenReserved: givesWay ? (kept) => kvrpcpb.PrewriteResponse.create(this.#giveWay(kept)) : undefined,
       addsData: request.mutations.some(({ op }) => op === kvrpcpb.Op.Put),
       isFinal: (decided) => hasOnlyConflicts(decided) || lock !== undefined,
       needsSafePoint: true,
@@ -272,19 +272,21 @@ export class TransactionStore {
     this.#counts.prewritten(response);
     if (response.regionError !== undefined) return response;
     if (lock !== undefined) return this.#prewriteBehind(lock, asked);
-    if (request.endsClaim === true && response.errors.length === 0) this.#claims.end(this.#claims.of(request));
+    if (request.endsClaim === true && response.errors.length === 0)
+      this.#reservations.end(this.#reservations.of(request));
     return response;
   }
 
   async #commitPatches(request: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {
     const response = await this.#patches.commit(request);
     this.#counts.prewritten(response);
-    if (request.endsClaim === true && response.onePcCommitTs > 0n) this.#claims.end(this.#claims.of(request));
+    if (request.endsClaim === true && response.onePcCommitTs > 0n)
+      this.#reservations.end(this.#reservations.of(request));
     return response;
   }
 
-  #giveWay({ claim, key }: KeptKey): { readonly errors: kvrpcpb.KeyError[] } {
-    claim.noteInTheWay();
+  #giveWay({ reservation, key }: KeptKey): { readonly errors: kvrpcpb.KeyError[] } {
+    reservation.noteInTheWay();
     this.#counts.add('conflicts');
     return { errors: [takenError(key)] };
   }
@@ -404,12 +406,12 @@ export class TransactionStore {
     };
     const decide = (scope: RequestScope) => pessimisticLock(request, scope);
     const { create } = kvrpcpb.PessimisticLockResponse;
-    const whenClaimed = request.givesWay === true ? (kept: KeptKey) => create(this.#giveWay(kept)) : undefined;
-    const step = { keys, whenEntered, decide, whenClaimed, needsSafePoint: true };
+    const whenReserved = request.givesWay === true ? (kept: KeptKey) => create(this.#giveWay(kept)) : undefined;
+    const step = { keys, whenEntered, decide, whenReserved, needsSafePoint: true };
     const response = await this.#steps.change(request, create, step);
     this.#counts.failed(response.errors[0]);
     const isLocked = response.regionError === undefined && response.errors.length === 0;
-    if (request.endsClaim === true && isLocked) this.#claims.end(this.#claims.of(request));
+    if (request.endsClaim === true && isLocked) this.#reservations.end(this.#reservations.of(request));
     const isGone = (value: Uint8Array, at: number) =>
       isEntryKey(keys[at] as Uint8Array) && this.#steps.hasExpired(value);
     const values = response.values.map((found, at) =>
@@ -462,7 +464,7 @@ export class TransactionStore {
     for (const key of keys) await this.#steps.maxReadTs.beforeKey(key, version);
     for (const { endKey, startKey } of ranges) await this.#steps.maxReadTs.beforeRange(startKey, endKey, version);
     const isExpired = (key: Uint8Array, value: Uint8Array): boolean =>
-      this.#steps.hasExpired(value) && !this.#claims.outlastsExpiry(request, key);
+      this.#steps.hasExpired(value) && !this.#reservations.outlastsExpiry(request, key);
     return this.#steps
       .withSnapshot(request, kvrpcpb.ValidateReadsResponse.create, async (snapshot, _safePoint, { tombstones }) => {
         const help = { isExpired, limits: this.#steps.limits, tombstones };
@@ -483,7 +485,7 @@ export class TransactionStore {
     const view = this.#steps.enter(request, { keys: [request.key] });
     if (view.type === 'refused') return kvrpcpb.AwaitUnlockResponse.create({ regionError: view.error });
     if (request.claim !== undefined) {
-      const isClaimed = await this.#claims.awaitEnd(request);
+      const isClaimed = await this.#reservations.awaitEnd(request);
       return kvrpcpb.AwaitUnlockResponse.create({ isClaimed });
     }
     const { lock } = this.#steps.scopeOf(view.value).records(request.key);
@@ -493,7 +495,7 @@ export class TransactionStore {
   }
 
   claimKeys(request: kvrpcpb.ClaimKeysRequest): Promise<kvrpcpb.ClaimKeysResponse> {
-    return answerClaim(request, this.#steps).then(this.#counts.noteFailure);
+    return answerReservation(request, this.#steps).then(this.#counts.noteFailure);
   }
 
   /** Lets a client of release 0.4 or 0.5 go on to its prewrite. A reservation promised nothing. */

@@ -18,9 +18,9 @@ const prewriteOf = (context: kvrpcpb.Context, at: Uint8Array, fields: Partial<kv
   const mutations = [kvrpcpb.Mutation.create({ key: at, value })];
   return kvrpcpb.PrewriteRequest.create({ context, mutations, primaryLock: at, startVersion: 10n, ...fields });
 };
-const claim = (store: TransactionStore, fields: Partial<kvrpcpb.ClaimKeysRequest>) =>
+const reservation = (store: TransactionStore, fields: Partial<kvrpcpb.ClaimKeysRequest>) =>
   store.claimKeys(kvrpcpb.ClaimKeysRequest.create({ context: left, writtenKeys: [key], claimId: 1, ...fields }));
-/** Whether a claim keeps `key` from a transaction. */
+/** Whether a reservation keeps `key` from a transaction. */
 const isClaimed = async (store: TransactionStore) =>
   (await store.prewrite(prewriteOf(left, key, { givesWay: true, startVersion: 2n }))).errors[0]?.takenKey !== undefined;
 const rangeOf = (collection: string) => ({
@@ -77,8 +77,8 @@ const calls: Record<string, Call> = {
     store.validateReads(kvrpcpb.ValidateReadsRequest.create({ context, ranges: [fields], version: late })),
   awaitUnlock: (store, context) => store.awaitUnlock(kvrpcpb.AwaitUnlockRequest.create({ ...fields, context })),
   reserveKeys: (store, context) => store.reserveKeys(kvrpcpb.ReserveKeysRequest.create({ context, keys: [key] })),
-  claimKeys: (store, context) => claim(store, { context, claimId: 2 }),
-  release: (store, context) => claim(store, { context, releases: true }),
+  claimKeys: (store, context) => reservation(store, { context, claimId: 2 }),
+  release: (store, context) => reservation(store, { context, releases: true }),
   txnWait: (store, context) => store.txnWait(kvrpcpb.TxnWaitRequest.create({ ...fields, context })),
   write: (store, context) => store.entries.write(kvrpcpb.WriteEntryRequest.create({ ...fields, context })),
   visit: (store, context) => store.entries.visit(kvrpcpb.VisitEntriesRequest.create({ ...fields, context })),
@@ -98,9 +98,9 @@ describe.each([
   test('is refused by every call, and leaves no trace', async () => {
     for (const [name, call] of Object.entries(calls)) {
       const store = createTwoRegions(bound).lead();
-      await claim(store, {});
+      await reservation(store, {});
       expect((await call(store, context)).regionError, name).toMatchObject({ [error]: {} });
-      expect(await isClaimed(store), `${name}: the claim`).toBe(true);
+      expect(await isClaimed(store), `${name}: the reservation`).toBe(true);
       const asked = kvrpcpb.TxnWaitRequest.create({ context: left, waiter: fields.waiter });
       expect((await store.txnWait(asked)).isAlive, `${name}: the wait table`).toBe(false);
       const { onePcCommitTs } = await store.prewrite(prewriteOf(left, key, { tryOnePc: true, claimId: 1 }));
@@ -109,14 +109,14 @@ describe.each([
   });
 });
 
-test('the stats count the claims that are held, and not those that wait', async () => {
+test('the stats count the reservations that are held, and not those that wait', async () => {
   const store = createTwoRegions(bound).lead();
-  await claim(store, {});
-  const waiting = claim(store, { claimId: 2, waitMs: 10_000 });
+  await reservation(store, {});
+  const waiting = reservation(store, { claimId: 2, waitMs: 10_000 });
   expect(store.stats().heldClaims).toBe(1);
-  await claim(store, { releases: true });
+  await reservation(store, { releases: true });
   expect((await waiting).isHeld).toBe(true);
-  await claim(store, { claimId: 2, releases: true });
+  await reservation(store, { claimId: 2, releases: true });
   expect(store.stats().heldClaims).toBe(0);
 });
 
@@ -174,10 +174,10 @@ test('a watch does not wait for a lock of another region that was being written 
 });
 
 describe('a write that raft refuses', () => {
-  test('ends no claim', async () => {
+  test('ends no reservation', async () => {
     const { faults, lead } = createTwoRegions(bound);
     const store = lead();
-    await claim(store, {});
+    await reservation(store, {});
     faults.refusesWrites = true;
     expect((await store.prewrite(prewriteOf(left, key, { claimId: 1, endsClaim: true }))).regionError).toBeDefined();
     expect(await isClaimed(store)).toBe(true);

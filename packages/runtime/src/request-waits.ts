@@ -1,4 +1,4 @@
-// A request that waits for a latch, a lock or a claim is no work. Whoever limits the store's work has to know that, or the waiting requests
+// A request that waits for a latch, a lock or a reservation is no work. Whoever limits the store's work has to know that, or the waiting requests
 // would keep out the one that they wait for. The listener travels with the request's context, which every step has at hand.
 
 /** Hears that a request has begun to wait for another. */

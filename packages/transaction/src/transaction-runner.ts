@@ -18,7 +18,6 @@ import {
   type Beginning,
   type BeginOptions,
   CallTime,
-  Claim,
   type ClientDependencies,
   checkBeginOptions,
   checkMs,
@@ -38,6 +37,7 @@ import {
   PreconditionError,
   type ReadView,
   RegionRequests,
+  Reservation,
   resolveTransactionConfig,
   routingConfigOf,
   SecondaryCommits,
@@ -121,7 +121,7 @@ const opening: CallKind = { line: 'others', isRequestsOnly: true };
 /** What a transaction knows of the call that runs it. */
 type Run = Pick<
   Beginning,
-  'attempt' | 'isRepeatable' | 'mayAssume' | 'claim' | 'timeOfRuns' | 'isOfProgram' | 'isOfLibrary'
+  'attempt' | 'isRepeatable' | 'mayAssume' | 'reservation' | 'timeOfRuns' | 'isOfProgram' | 'isOfLibrary'
 >;
 
 const byHand: Run = { attempt: 1, isRepeatable: false };
@@ -248,7 +248,7 @@ export class TransactionRunner<Data> {
   ): Promise<Result> {
     const { config, runtime } = this.deps;
     const { isOfProgram = false } = plan;
-    let claim: Claim | undefined;
+    let reservation: Reservation | undefined;
     let age: bigint | undefined;
     let hadSnapshot = false;
     try {
@@ -260,13 +260,13 @@ export class TransactionRunner<Data> {
         if (tx === undefined) {
           const isRepeatable = attempt < attempts;
           // A failed precondition costs a run, and that happens once in a call.
-          const mayAssume = isRepeatable && !hadSnapshot && claim === undefined;
+          const mayAssume = isRepeatable && !hadSnapshot && reservation === undefined;
           hadSnapshot = true;
           const run = {
             attempt,
             isRepeatable,
             mayAssume,
-            claim,
+            reservation,
             timeOfRuns: time,
             isOfProgram,
             isOfLibrary: !isOfProgram,
@@ -281,34 +281,39 @@ export class TransactionRunner<Data> {
           return result;
         } catch (error) {
           const runMs = runtime.clock.monotonicMs() - beganMs;
-          claim?.release();
+          reservation?.release();
           const rollback = tx.rollback();
           this.#follow(rollback);
           await time
             .renewed()
-            .waitFor('the rollback', () => Promise.all([rollback, claim?.settle()]))
+            .waitFor('the rollback', () => Promise.all([rollback, reservation?.settle()]))
             .catch(() => {});
           const failure = tx.error;
           if (failure !== undefined) failure.attempts = attempt;
           const isOurs = failure?.isLostRace === true && comesFrom(error, failure);
-          if (isOurs && claim?.failure !== undefined) throw Object.assign(claim.failure, { attempts: attempt });
+          if (isOurs && reservation?.failure !== undefined)
+            throw Object.assign(reservation.failure, { attempts: attempt });
           if (!isOurs || attempt >= attempts) throw error;
           // A failed precondition is the only conflict that needs no other transaction.
           if (attempt >= config.lockAheadAfter && !(failure instanceof PreconditionError))
-            claim = (claim ?? new Claim(age, this.deps, isOfProgram)).add(tx.usedKeys, runMs, failure.key);
+            reservation = (reservation ?? new Reservation(age, this.deps, isOfProgram)).add(
+              tx.usedKeys,
+              runMs,
+              failure.key,
+            );
           const lostAtMs = time.spentMs;
-          const mayRun = await during('lock', this.#awaitRun(attempt, claim, time));
+          const mayRun = await during('lock', this.#awaitRun(attempt, reservation, time));
           time.heldUpBy(() => failure);
           if (mayRun) continue;
           const waitedMs = Math.round(time.spentMs - lostAtMs);
-          if (claim && waitedMs > 0)
+          if (reservation && waitedMs > 0)
             failure.message += `; waited for ${waitedMs} ms in line for the keys of the lost run`;
           time.named(failure);
           throw error;
         }
       }
     } finally {
-      claim?.release();
+      reservation?.release();
     }
   }
 
@@ -317,11 +322,11 @@ export class TransactionRunner<Data> {
    *
    * @throws {TransactionError} with code `lockTimeout` or `cancelled`.
    */
-  async #awaitRun(lostRuns: number, claim: Claim | undefined, time: CallTime): Promise<boolean> {
+  async #awaitRun(lostRuns: number, reservation: Reservation | undefined, time: CallTime): Promise<boolean> {
     const { config, runtime } = this.deps;
     const isOver = (): boolean => time.waitLeftMs === 0 || time.isTooLateToAsk;
-    // Where no claim of further keys helps, only this pause keeps the transactions of different clients apart.
-    const isHelped = claim?.hasGrown === true;
+    // Where no reservation of further keys helps, only this pause keeps the transactions of different clients apart.
+    const isHelped = reservation?.hasGrown === true;
     if (lostRuns > 1 && !isHelped && !isOver()) {
       const policy = { backoffInitialMs: config.retryInitialMs, backoffMaxMs: config.retryMaxMs };
       const delayMs = Math.min(time.remainingMs, backoffMs(lostRuns - 1, policy, runtime.random));
@@ -329,7 +334,7 @@ export class TransactionRunner<Data> {
     }
     time.throwIfCancelled();
     if (isOver()) return false;
-    const outcome = await claim?.take(time).catch((cause: unknown) => {
+    const outcome = await reservation?.take(time).catch((cause: unknown) => {
       throw Object.assign(time.explain(cause), { attempts: lostRuns });
     });
     return outcome !== 'late' && !isOver();

@@ -2,7 +2,7 @@
 import type { kvrpcpb, metapb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { holdsKey, holdsRange } from '@flotilla/txn-format';
-import type { ReadRange } from './claimed-keys.ts';
+import type { ReadRange } from './reserved-keys.ts';
 
 /** What a store takes beside the writes of one request. */
 const maxKeys = 4_096;

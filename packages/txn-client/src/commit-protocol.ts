@@ -25,14 +25,14 @@ export type ReadChecker = 'nobody' | 'leader' | 'client';
  * | ------------------------------------------ | ------------------------------ | ---------------------------------------------------------- |
  * | the writes rest on preconditions or nothing | the leader's timestamp         | a store that would ignore preconditions refuses that        |
  * | the leader applies patches                 | the start                      | it fetches the commit timestamp once it has the keys       |
- * | a run under a claim checks its reads       | nothing                        | each push by a reader would repeat the check               |
+ * | a run under a reservation checks its reads       | nothing                        | each push by a reader would repeat the check               |
  * | the leader checks the reads                | the start                      | it fetches the commit timestamp, or else only locks        |
  * | not computed                               | the start                      | the client fetches the commit timestamp after the locks    |
  * | the start was given out just now           | the start                      | nobody can tell whether a later snapshot came first        |
  * | otherwise                                  | the leader's, or the client's  | a snapshot from before the call must not see the commit    |
  */
 export function commitProtocolOf(
-  { claim, mutations, patches, restsOn }: CommitPlan,
+  { reservation, mutations, patches, restsOn }: CommitPlan,
   { checker, requests }: { readonly checker: ReadChecker; readonly requests: number },
   { config, leaderTimestamps }: ClientDependencies,
 ): CommitProtocol {
@@ -45,7 +45,7 @@ export function commitProtocolOf(
   const protocol = (after: CommitProtocol['after']): CommitProtocol => ({ isAsync, mayCommitAtOnce, after });
   if (restsOn === 'preconditions' || restsOn === 'noSnapshot') return protocol('leaderTimestamp');
   if (hasPatches) return protocol('start');
-  if (claim !== undefined && isChecked) return protocol('nothing');
+  if (reservation !== undefined && isChecked) return protocol('nothing');
   if (checker === 'leader') return protocol('start');
   if (!(isAsync || mayCommitAtOnce) || restsOn === 'freshSnapshot') return protocol('start');
   return protocol(leaderTimestamps.areOffered ? 'leaderTimestamp' : 'clientTimestamp');

@@ -26,16 +26,16 @@ export function lockedBy(
   return new TransactionError('lockTimeout', text, { key, other, waitedMs });
 }
 
-/** A claim has kept a key from a call for as long as the call could wait. */
-export function claimedFor(key: Uint8Array, waitedMs: number, holder?: string): TransactionError {
+/** A reservation has kept a key from a call for as long as the call could wait. */
+export function reservedFor(key: Uint8Array, waitedMs: number, holder?: string): TransactionError {
   return lockedBy('the claim of a transaction that runs again after a conflict', key, undefined, waitedMs, holder);
 }
 
-/** What a program can do about a transaction whose claim keeps writers waiting. */
+/** What a program can do about a transaction whose reservation keeps writers waiting. */
 export const reportAdvice =
   'Write a report from db.snapshot(), which holds up no writer, and store its result afterwards. Do other slow work outside the transaction.';
 
-/** A writer has ended the claim of a slow transaction. */
+/** A writer has ended the reservation of a slow transaction. */
 export function overruled(): TransactionError {
   const text = "the transaction has kept a writer waiting for most of that writer's time, and is not run again";
   return new TransactionError('conflict', `${text}. ${reportAdvice}`);

@@ -17,8 +17,6 @@ export { admissionErrors, admit } from './admit.ts';
 export { type BeginOptions, checkBeginOptions, checkMs, checkSignal, type LockOptions } from './begin-options.ts';
 export type { BytePair } from './byte-pair.ts';
 export { CallTime } from './call-time.ts';
-export { Claim, type ClaimOutcome } from './claim.ts';
-export { claimIn, yieldToClaim } from './claim-wait.ts';
 export type {
   AssumedStates,
   ClientDependencies,
@@ -61,6 +59,8 @@ export { readInParts } from './read-in-parts.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 export { RegionRequests } from './region-requests.ts';
 export { hasFeature, requireFeature } from './required-feature.ts';
+export { Reservation, type ReservationOutcome } from './reservation.ts';
+export { reservationIn, yieldToReservation } from './reservation-wait.ts';
 export { isRestoring } from './restore-mark.ts';
 export { type RetryPermit, RetryQueue } from './retry-queue.ts';
 export { SecondaryCommits } from './secondary-commits.ts';

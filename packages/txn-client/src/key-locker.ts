@@ -1,27 +1,27 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText } from '@flotilla/region';
 import type { CallTime } from './call-time.ts';
-import type { Claim } from './claim.ts';
-import { claimIn, yieldToClaim } from './claim-wait.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import type { HeldLocks } from './held-locks.ts';
 import { KeyWait } from './key-wait.ts';
 import { refusalOf } from './prewriter.ts';
 import { type GroupAnswer, type PlacedKey, routable } from './region-requests.ts';
-import type { ClaimedKey } from './shared-lock-waits.ts';
+import type { Reservation } from './reservation.ts';
+import { reservationIn, yieldToReservation } from './reservation-wait.ts';
+import type { ReservedKey } from './shared-lock-waits.ts';
 import { TransactionError } from './transaction-error.ts';
 import { undo } from './undo.ts';
 
 /** What the locking of keys needs of its transaction. */
 export interface LockingTransaction {
   readonly locks: HeldLocks;
-  /** The claim under which the transaction runs again, if it does. */
-  readonly claim: Claim | undefined;
+  /** The reservation under which the transaction runs again, if it does. */
+  readonly reservation: Reservation | undefined;
   /** Whether the newest values are wanted, whatever the snapshot has. */
   readonly takesNewest?: true;
-  /** How long a transaction that may run again waits for another's claim; not at all unless given. */
-  readonly claimPatienceMs?: number | undefined;
+  /** How long a transaction that may run again waits for another's reservation; not at all unless given. */
+  readonly reservationPatienceMs?: number | undefined;
   hasRead(): boolean;
   mayRunAgain(): boolean;
   /** @throws {TransactionError} once the transaction has ended, or has tried to commit. */
@@ -40,7 +40,7 @@ const maxKeysPerRequest = 256;
  * Locks the keys of one `getForUpdate` or `getManyForUpdate`, region after region in the order of the keys.
  *
  * A key may have changed since the snapshot. The transaction's first call then begins the transaction anew, as long as it holds no lock. The
- * rest of that call, and a run under a claim, take the newest value and have the snapshot catch up. Any other call has a conflict.
+ * rest of that call, and a run under a reservation, take the newest value and have the snapshot catch up. Any other call has a conflict.
  */
 export class KeyLocker {
   /** Whether a key may be locked although no answer has said so. */
@@ -69,7 +69,7 @@ export class KeyLocker {
   async lockEach(keys: readonly Uint8Array[], take: TakeValue): Promise<void> {
     const sorted = [...keys].sort(compareKeys);
     const placed = sorted.map((key) => routable({ key }));
-    const wait = new KeyWait(sorted, this.#tx.locks, this.#tx.claim, this.#deps);
+    const wait = new KeyWait(sorted, this.#tx.locks, this.#tx.reservation, this.#deps);
     try {
       for (let from = 0; from < placed.length;) {
         const { items, response } = await this.#lockSome(placed.slice(from, from + maxKeysPerRequest), wait);
@@ -99,9 +99,9 @@ export class KeyLocker {
       try {
         answer = await this.#ask(open.slice(0, this.#keysPerRequest), wait, overrules);
       } catch (cause) {
-        const claimed = claimIn(cause);
-        if (claimed === undefined) throw cause;
-        overrules = await this.#waitFor(claimed);
+        const reserved = reservationIn(cause);
+        if (reserved === undefined) throw cause;
+        overrules = await this.#waitFor(reserved);
         continue;
       }
       const [error] = answer.response.errors;
@@ -119,13 +119,13 @@ export class KeyLocker {
   }
 
   /** Others wait as long for the keys that this run has, so a run that can be repeated gives way. */
-  async #waitFor(claimed: ClaimedKey): Promise<true | undefined> {
+  async #waitFor(reserved: ReservedKey): Promise<true | undefined> {
     const [tx, time] = [this.#tx, this.#time];
-    const wait = (mostMs: number) => yieldToClaim(claimed, this.#deps, time, { mayHaveLocks: true, mostMs });
+    const wait = (mostMs: number) => yieldToReservation(reserved, this.#deps, time, { mayHaveLocks: true, mostMs });
     if (!tx.mayRunAgain()) return wait(time.waitLeftMs);
-    if (tx.claimPatienceMs === undefined) throw lostTo(claimed.key);
-    return wait(Math.min(tx.claimPatienceMs, time.waitLeftMs)).catch((error: TransactionError) => {
-      throw error.code === 'lockTimeout' ? lostTo(claimed.key) : error;
+    if (tx.reservationPatienceMs === undefined) throw lostTo(reserved.key);
+    return wait(Math.min(tx.reservationPatienceMs, time.waitLeftMs)).catch((error: TransactionError) => {
+      throw error.code === 'lockTimeout' ? lostTo(reserved.key) : error;
     });
   }
 
@@ -138,8 +138,8 @@ export class KeyLocker {
   }
 
   #ask(open: readonly PlacedKey[], wait: KeyWait, overrules: true | undefined) {
-    const { claim, locks } = this.#tx;
-    const catchesUp = !this.#mayBeginAnew && (claim !== undefined || (this.#isFirst && locks.hasKeysForUpdate));
+    const { reservation, locks } = this.#tx;
+    const catchesUp = !this.#mayBeginAnew && (reservation !== undefined || (this.#isFirst && locks.hasKeysForUpdate));
     const build = (items: readonly PlacedKey[], context: kvrpcpb.Context) => {
       const keys = items.map(({ key }) => key);
       return kvrpcpb.PessimisticLockRequest.create({
@@ -163,7 +163,7 @@ export class KeyLocker {
   }
 
   #keep(locked: readonly Uint8Array[]): void {
-    const { claim, locks } = this.#tx;
+    const { reservation, locks } = this.#tx;
     try {
       this.#tx.checkOpen();
     } catch (error) {
@@ -176,7 +176,7 @@ export class KeyLocker {
     }
     for (const key of locked) locks.addForUpdate(key);
     locks.keepAlive();
-    claim?.prolong();
+    reservation?.prolong();
   }
 
   get #mayBeginAnew(): boolean {

@@ -1,11 +1,11 @@
 import { during } from '@flotilla/client';
 import type { kvrpcpb } from '@flotilla/protocol';
 import type { CallTime } from './call-time.ts';
-import { Claim } from './claim.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { lockedBy } from './contention-errors.ts';
 import type { HeldLocks } from './held-locks.ts';
 import { lockTimeout, yieldTo } from './lock-wait.ts';
+import { Reservation } from './reservation.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /**
@@ -15,20 +15,20 @@ import { TransactionError } from './transaction-error.ts';
 export class KeyWait {
   readonly #keys: readonly Uint8Array[];
   readonly #locks: Pick<HeldLocks, 'primary' | 'start'>;
-  readonly #ofRun: Claim | undefined;
+  readonly #ofRun: Reservation | undefined;
   readonly #deps: ClientDependencies;
   readonly #age: bigint;
-  /** The claim of these keys alone, from the first wait on. */
-  #own: Claim | undefined;
+  /** The reservation of these keys alone, from the first wait on. */
+  #own: Reservation | undefined;
   #waitsInLine: boolean;
-  /** The region in which the latest request ends the claim; 0 for none. */
+  /** The region in which the latest request ends the reservation; 0 for none. */
   #regionId = 0;
 
-  /** `ofRun` is the claim under which the transaction runs again, if it does. */
+  /** `ofRun` is the reservation under which the transaction runs again, if it does. */
   constructor(
     keys: readonly Uint8Array[],
     locks: Pick<HeldLocks, 'primary' | 'start'>,
-    ofRun: Claim | undefined,
+    ofRun: Reservation | undefined,
     deps: ClientDependencies,
   ) {
     this.#keys = keys;
@@ -39,7 +39,7 @@ export class KeyWait {
     this.#waitsInLine = locks.primary === undefined && ofRun?.id === undefined;
   }
 
-  /** What a request for some of the locks says of claims. */
+  /** What a request for some of the locks says of reservations. */
   fieldsFor({ regionId }: kvrpcpb.Context, keys: readonly Uint8Array[]): Partial<kvrpcpb.PessimisticLockRequest> {
     const isLast = keys.at(-1) === this.#keys.at(-1);
     this.#regionId = isLast ? regionId : 0;
@@ -52,15 +52,15 @@ export class KeyWait {
   }
 
   /**
-   * Resolves when the lock is to be asked for again. Without `lock`, another claim has the key.
+   * Resolves when the lock is to be asked for again. Without `lock`, another reservation has the key.
    *
    * @throws {TransactionError} with code `lockTimeout`, `deadlock` or `cancelled`.
    */
   async behind(lock: kvrpcpb.LockInfo | undefined, time: CallTime): Promise<void> {
     if (this.#waitsInLine) {
-      this.#own ??= new Claim(this.#age, this.#deps).add({ written: this.#keys });
+      this.#own ??= new Reservation(this.#age, this.#deps).add({ written: this.#keys });
       const outcome = await during('lock', this.#own.take(time)).catch((error: unknown) => {
-        // The deadline has cut a request off behind other claims.
+        // The deadline has cut a request off behind other reservations.
         if (error instanceof TransactionError && error.code === 'conflict') return 'late';
         throw error;
       });
@@ -75,7 +75,7 @@ export class KeyWait {
     if (lock !== undefined) await yieldTo([lock], { start, primary }, this.#deps, time);
   }
 
-  /** Notes that the lock has taken the place of the claim. */
+  /** Notes that the lock has taken the place of the reservation. */
   noteLocked(): void {
     this.#waitsInLine = false;
     this.#own?.noteEnded(this.#regionId);

@@ -2,7 +2,7 @@ import { InvalidArgumentError } from '@flotilla/client';
 import { asBuffer, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { ClientInfo } from '@flotilla/runtime';
 import type { TransactionFate } from '@flotilla/txn-format';
-import { ClaimLine, laterOf, maxTimestamp, msBetween } from '@flotilla/txn-format';
+import { laterOf, maxTimestamp, msBetween, ReservationQueue } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import { type PlacedKey, type RegionRequests, routable, without } from './region-requests.ts';
 import { SharedLockWaits } from './shared-lock-waits.ts';
@@ -54,8 +54,8 @@ const { Transactions } = flotillapb;
 /** Finds out what became of transactions whose locks are in the way, and cleans up behind those that have ended. */
 export class LockResolver {
   readonly waits = new SharedLockWaits();
-  /** The line in which the client's claims wait before they go to the leaders. */
-  readonly claims: ClaimLine = new ClaimLine();
+  /** The wait queue in which the client's reservations wait before they go to the leaders. */
+  readonly reservations: ReservationQueue = new ReservationQueue();
   readonly #requests: RegionRequests;
   readonly #timestamps: TimestampSource;
   readonly #isOfDeadProcess: ((timestamp: bigint) => boolean) | undefined;

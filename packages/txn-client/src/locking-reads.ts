@@ -73,7 +73,7 @@ export class LockingReads {
     const run = this.#run;
     const tx: LockingTransaction = {
       locks: run.locks,
-      claim: run.begin.claim,
+      reservation: run.begin.reservation,
       hasRead: () => this.#reads.hasRead,
       mayRunAgain: () => run.begin.isRepeatable && run.hasTimeToGiveWay,
       checkOpen: () => run.checkOpen(),

@@ -1,10 +1,10 @@
 import { compareKeys, keyText } from '@flotilla/region';
 import { packPatches } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
-import type { ReadRange } from './claimed-keys.ts';
 import type { TransactionConfig } from './config.ts';
 import { type KeyPatch, type PatchedKey, patchedValue } from './patched-key.ts';
 import { readInParts } from './read-in-parts.ts';
+import type { ReadRange } from './reserved-keys.ts';
 import { tooManyWrites, type WriteBuffer } from './write-buffer.ts';
 
 /** The keys that a read is about. */

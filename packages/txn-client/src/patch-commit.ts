@@ -18,8 +18,8 @@ import type { TransactionReads } from './transaction-reads.ts';
 import type { TransactionRun } from './transaction-run.ts';
 import type { BufferedWrite } from './write-buffer.ts';
 
-/** A claim that keeps a patched key for longer may be one whose transaction waits for a lock of this one. */
-const claimPatienceMs = 1_000;
+/** A reservation that keeps a patched key for longer may be one whose transaction waits for a lock of this one. */
+const reservationPatienceMs = 1_000;
 /** Patches may make large values small. Further values of locked keys are not kept, but read again if they have rows. */
 const maxKeptBytes = 16 * 1024 * 1024;
 
@@ -173,10 +173,10 @@ export class PatchCommit {
     let newest = 0n;
     const tx: LockingTransaction = {
       locks,
-      claim: begin.claim,
+      reservation: begin.reservation,
       takesNewest: true,
-      // The other claim's transaction may be waiting for this one's claim.
-      claimPatienceMs: begin.claim === undefined ? claimPatienceMs : undefined,
+      // The other reservation's transaction may be waiting for this one's reservation.
+      reservationPatienceMs: begin.reservation === undefined ? reservationPatienceMs : undefined,
       hasRead: () => true,
       mayRunAgain: () => begin.isRepeatable && run.hasTimeToGiveWay,
       checkOpen: () => {},

@@ -6,8 +6,6 @@ import { isUnknownForm, laterOf, leaderTimestamp, timestampAfter } from '@flotil
 import { maxBatchItems } from './batching.ts';
 import type { CallTime } from './call-time.ts';
 import { liesIn } from './checked-reads.ts';
-import type { Claim } from './claim.ts';
-import { claimIn, yieldToClaim } from './claim-wait.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import { KeyTurn } from './key-turn.ts';
@@ -16,7 +14,9 @@ import { yieldTo } from './lock-wait.ts';
 import { PatchesLeftError } from './patches-left.ts';
 import { PreconditionError } from './preconditions.ts';
 import { type GroupAnswer, type Routable, without } from './region-requests.ts';
-import type { ClaimedKey } from './shared-lock-waits.ts';
+import type { Reservation } from './reservation.ts';
+import { reservationIn, yieldToReservation } from './reservation-wait.ts';
+import type { ReservedKey } from './shared-lock-waits.ts';
 import { eachBatch } from './side-by-side.ts';
 import { IndexMismatchError, TransactionError, toTransactionError } from './transaction-error.ts';
 
@@ -59,14 +59,14 @@ export interface CommitPlan {
   readonly patches?: PlannedPatches | undefined;
   /** Whether a conflict is followed by another run. Then the transaction does not wait for one that goes first. */
   readonly givesWay: boolean;
-  /** Whether the call still has the time for that run. If not, the transaction waits for a claim as any writer does. */
+  /** Whether the call still has the time for that run. If not, the transaction waits for a reservation as any writer does. */
   readonly hasTimeToGiveWay: () => boolean;
   /** The locks that may be there already. An earlier try of the commit may have `prewritten` any of the keys. */
   readonly earlierLocks: 'none' | 'forUpdate' | 'prewritten';
   /** Whether an earlier try has sent a request that got no answer, and that may have committed the transaction, or may yet. */
   readonly followsLostAnswer: boolean;
-  /** The claim under which the transaction runs again, if it does. */
-  readonly claim: Claim | undefined;
+  /** The reservation under which the transaction runs again, if it does. */
+  readonly reservation: Reservation | undefined;
   /** How long the transaction is to live from its start, as of now, in milliseconds. */
   readonly ttlMs: () => number;
   /** Begins the heart-beats. */
@@ -95,11 +95,11 @@ export interface PrewriteResult {
  */
 export type LeftByConflict = 'nothing' | 'locks';
 
-/** The keys of a batch that are not locked yet, and the locks or the claim of others that were in their way. */
+/** The keys of a batch that are not locked yet, and the locks or the reservation of others that were in their way. */
 interface Blocked {
   readonly open: readonly RoutableMutation[];
   readonly locks: readonly Locks[];
-  readonly claimed?: ClaimedKey;
+  readonly reserved?: ReservedKey;
   readonly mayHaveLocks: boolean;
 }
 
@@ -122,7 +122,7 @@ export class Prewriter {
   #minCommitTs: bigint;
   /** The batches that stores have confirmed. */
   readonly #locked: (readonly RoutableMutation[])[] = [];
-  /** Only for patches that are sent by a transaction which holds neither a lock nor a claim. */
+  /** Only for patches that are sent by a transaction which holds neither a lock nor a reservation. */
   readonly #turn: KeyTurn | undefined;
   #givesWay: boolean;
   #overrules: true | undefined;
@@ -137,7 +137,7 @@ export class Prewriter {
     this.#mode = mode;
     this.#minCommitTs = mode.minCommitTs;
     this.#deps = deps;
-    const takesTurns = plan.patches?.areSent && plan.earlierLocks === 'none' && plan.claim === undefined;
+    const takesTurns = plan.patches?.areSent && plan.earlierLocks === 'none' && plan.reservation === undefined;
     this.#turn = takesTurns ? new KeyTurn(plan.start, deps) : undefined;
   }
 
@@ -172,8 +172,8 @@ export class Prewriter {
         const turn = locks.length === 1 && waiter.primary === undefined ? this.#turn : undefined;
         await (turn?.behind(locks[0], this.time) ?? yieldTo(locks, waiter, this.#deps, this.time));
       }
-      if (first?.claimed !== undefined)
-        this.#overrules = await yieldToClaim(first.claimed, this.#deps, this.time, first);
+      if (first?.reserved !== undefined)
+        this.#overrules = await yieldToReservation(first.reserved, this.#deps, this.time, first);
       open = blocked.map((batch) => batch.open);
     }
   }
@@ -194,7 +194,7 @@ export class Prewriter {
   /** Resolves with `undefined` once all keys of the batch are locked. */
   async #prewrite(group: readonly RoutableMutation[]): Promise<Blocked | undefined> {
     const { time } = this;
-    const { claim, start } = this.#plan;
+    const { reservation, start } = this.#plan;
     const { requests, resolver } = this.#deps;
     const { kvPrewrite: method } = tinykvpb.TinyKv;
     let regionId = 0;
@@ -213,8 +213,8 @@ export class Prewriter {
       try {
         answer = await requests.group(open, request, time.options);
       } catch (error) {
-        const claimed = claimIn(error);
-        if (claimed !== undefined) return this.#blockedBy(claimed, open);
+        const reserved = reservationIn(error);
+        if (reserved !== undefined) return this.#blockedBy(reserved, open);
         if (!(error instanceof DamagedDataError) || this.hasLostAnswer) throw error;
         // As after a conflict, one key can never be locked, so that the transaction is certainly not committed.
         this.leftByConflict = 'locks';
@@ -240,7 +240,7 @@ export class Prewriter {
         continue;
       }
       this.#locked.push(items);
-      if (this.#endsClaim) claim?.noteEnded(regionId);
+      if (this.#endsClaim) reservation?.noteEnded(regionId);
       if (response.onePcCommitTs > 0n) this.#committedAt = response.onePcCommitTs;
       else if (response.minCommitTs > 0n) this.#latest = laterOf(this.#latest, response.minCommitTs);
       else this.#isAllAsync = false;
@@ -249,20 +249,20 @@ export class Prewriter {
     return undefined;
   }
 
-  /** A transaction that can run again does not wait for a long claim, since others would wait as long for its locks. */
-  #blockedBy(claimed: ClaimedKey, open: readonly RoutableMutation[]): Blocked {
+  /** A transaction that can run again does not wait for a long reservation, since others would wait as long for its locks. */
+  #blockedBy(reserved: ReservedKey, open: readonly RoutableMutation[]): Blocked {
     const mayHaveLocks = this.#mayHaveLocksBeside(open);
-    // The other claim's transaction may be waiting for this one's claim.
-    const waits = this.#plan.claim === undefined && this.#plan.patches?.waitsAt(claimed.key) === true;
+    // The other reservation's transaction may be waiting for this one's reservation.
+    const waits = this.#plan.reservation === undefined && this.#plan.patches?.waitsAt(reserved.key) === true;
     if (this.#givesWay && !waits && this.#plan.hasTimeToGiveWay())
-      throw this.#giveUp(lostTo(claimed.key), mayHaveLocks);
-    return { open, locks: [], claimed, mayHaveLocks };
+      throw this.#giveUp(lostTo(reserved.key), mayHaveLocks);
+    return { open, locks: [], reserved, mayHaveLocks };
   }
 
-  /** Whether a region's locks take the place of the claim there. The first of several batches would end the claim for all of them. */
+  /** Whether a region's locks take the place of the reservation there. The first of several batches would end the reservation for all of them. */
   get #endsClaim(): boolean {
-    const { claim, mutations } = this.#plan;
-    return claim?.endsWithLocks === true && mutations.length <= maxBatchItems;
+    const { reservation, mutations } = this.#plan;
+    return reservation?.endsWithLocks === true && mutations.length <= maxBatchItems;
   }
 
   /** Fetches the timestamp that a leader has not. */
@@ -299,7 +299,7 @@ export class Prewriter {
     region: metapb.Region,
     time: CallTime,
   ): kvrpcpb.PrewriteRequest {
-    const { claim, givesWay, mutations, primary, reads, restsOn, start, ttlMs } = this.#plan;
+    const { reservation, givesWay, mutations, primary, reads, restsOn, start, ttlMs } = this.#plan;
     const hasSnapshot = restsOn !== 'noSnapshot';
     const { isAsync, mayCommitAtOnce } = this.#mode;
     const sent = items.map(({ mutation }) => mutation);
@@ -333,7 +333,7 @@ export class Prewriter {
         restsOn === 'freshSnapshot' || givesWay ? Math.floor(Math.min(this.#deps.maxWaitMs, time.waitLeftMs / 2)) : 0,
       hasNoSnapshot: hasSnapshot ? undefined : true,
       isRepeated: hasSnapshot ? undefined : this.hasLostAnswer,
-      claimId: claim?.id ?? this.#turn?.claimId,
+      claimId: reservation?.id ?? this.#turn?.claimId,
       endsClaim: this.#endsClaim || undefined,
       givesWay: this.#givesWay || undefined,
       overrules: this.#overrules,

@@ -3,12 +3,12 @@ import { compareKeys, isReservedRange, keyText, successorOf } from '@flotilla/re
 import { runBounded, unpooled } from '@flotilla/runtime';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
-import type { ReadRange } from './claimed-keys.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import { refusalOf } from './prewriter.ts';
 import type { ByteRange } from './range-scan.ts';
 import { type PlacedKey, routable, without } from './region-requests.ts';
+import type { ReadRange } from './reserved-keys.ts';
 import { eachBatch } from './side-by-side.ts';
 import { pooledKeys } from './write-buffer.ts';
 

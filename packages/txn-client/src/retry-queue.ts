@@ -1,8 +1,8 @@
 import { keyText } from '@flotilla/region';
 import type { TimerHandle, Timers } from '@flotilla/runtime';
-import { ClaimLine, type ClaimPlace } from '@flotilla/txn-format';
+import { type ReservationPlace, ReservationQueue } from '@flotilla/txn-format';
 
-/** A caller's claim in the queue. The caller keeps its age when it acquires keys again. */
+/** A caller's reservation in the queue. The caller keeps its age when it acquires keys again. */
 export interface RetryPermit {
   /** Gives up the former keys, and resolves when the caller holds these. */
   acquire(keys: readonly Uint8Array[]): Promise<void>;
@@ -20,7 +20,7 @@ export interface RetryPermit {
 export class RetryQueue {
   readonly #timers: Timers;
   readonly #maxHoldMs: number;
-  readonly #line = new ClaimLine();
+  readonly #queue = new ReservationQueue();
   #permits = 0;
 
   constructor(timers: Timers, maxHoldMs: number) {
@@ -30,21 +30,21 @@ export class RetryQueue {
 
   /** Whether a permit holds the key. */
   isTaken(key: Uint8Array): boolean {
-    return this.#line.holdersOf(keyText(key)).length > 0;
+    return this.#queue.holdersOf(keyText(key)).length > 0;
   }
 
   permit(): RetryPermit {
     this.#permits += 1;
     const number = this.#permits;
-    let place: ClaimPlace | undefined;
+    let place: ReservationPlace | undefined;
     let expiry: TimerHandle | undefined;
     const release = (): void => {
       expiry?.cancel();
-      if (place !== undefined) this.#line.leave(place);
+      if (place !== undefined) this.#queue.leave(place);
     };
     const acquire = async (keys: readonly Uint8Array[]): Promise<void> => {
       const written = [...new Set(keys.map(keyText))].sort();
-      const next = this.#line.join(BigInt(number), number, { written, read: [], ranges: [] });
+      const next = this.#queue.join(BigInt(number), number, { written, read: [], ranges: [] });
       release();
       place = next;
       await next.turn;

@@ -1,6 +1,6 @@
 import { compareKeys, isReservedKey, isReservedRange } from '@flotilla/region';
-import type { ReadRange } from './claimed-keys.ts';
 import type { ScanAnswer } from './range-scan.ts';
+import type { ReadRange } from './reserved-keys.ts';
 
 /**
  * Where the answers to a transaction's scans have ended, and how many rows the stores have passed for each. The check of a range passes those

@@ -2,11 +2,11 @@ import type { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import type { Deadline } from '@flotilla/runtime';
 
-/** A key that another transaction's claim keeps, and the name that the store has given to that claim. */
-export interface ClaimedKey {
+/** A key that another transaction's reservation keeps, and the name that the store has given to that reservation. */
+export interface ReservedKey {
   readonly key: Uint8Array;
-  readonly claim: string;
-  /** The claim's transaction in words, if the store has told. */
+  readonly reservation: string;
+  /** The reservation's transaction in words, if the store has told. */
   readonly holder?: string | undefined;
 }
 
@@ -21,7 +21,7 @@ interface SharedWait<Cause> {
 }
 
 /**
- * Lets the calls of a client that wait for the same lock or claim share one wait. Thousands that each asked the store would fill its connection,
+ * Lets the calls of a client that wait for the same lock or reservation share one wait. Thousands that each asked the store would fill its connection,
  * and take the processors from the calls that can be served.
  *
  * Invariant: a shared wait belongs to no call's time or signal, and is given up when its last call leaves.
@@ -29,8 +29,8 @@ interface SharedWait<Cause> {
 export class SharedLockWaits {
   /** The wait for the latest lock that was met at each key, by its `keyText`. */
   readonly #waits = new Map<string, SharedWait<kvrpcpb.LockInfo>>();
-  /** The wait for each claim by its name, with the `keyText` of the keys that it has kept. */
-  readonly #claims = new Map<string, SharedWait<Set<string>>>();
+  /** The wait for each reservation by its name, with the `keyText` of the keys that it has kept. */
+  readonly #reservations = new Map<string, SharedWait<Set<string>>>();
 
   /** The lock of a key, if calls are waiting for it. */
   lockOf(key: Uint8Array): kvrpcpb.LockInfo | undefined {
@@ -48,21 +48,21 @@ export class SharedLockWaits {
     return share(isSame ? known : beginIn(this.#waits, name, lock, begin), deadline);
   }
 
-  /** The claim that keeps a key, if writers of that key are waiting for it. */
-  claimOf(key: Uint8Array): ClaimedKey | undefined {
-    if (this.#claims.size === 0) return undefined;
+  /** The reservation that keeps a key, if writers of that key are waiting for it. */
+  reservationOf(key: Uint8Array): ReservedKey | undefined {
+    if (this.#reservations.size === 0) return undefined;
     const name = keyText(key);
-    for (const [claim, { cause }] of this.#claims) if (cause.has(name)) return { claim, key };
+    for (const [reservation, { cause }] of this.#reservations) if (cause.has(name)) return { reservation, key };
     return undefined;
   }
 
-  callsBehind({ claim }: ClaimedKey): number {
-    return this.#claims.get(claim)?.calls ?? 0;
+  callsBehind({ reservation }: ReservedKey): number {
+    return this.#reservations.get(reservation)?.calls ?? 0;
   }
 
-  /** As `join`, for a claim. */
-  joinBehind({ claim, key }: ClaimedKey, deadline: Deadline, begin: Begin): Promise<number | undefined> {
-    const wait = this.#claims.get(claim) ?? beginIn(this.#claims, claim, new Set(), begin);
+  /** As `join`, for a reservation. */
+  joinBehind({ reservation, key }: ReservedKey, deadline: Deadline, begin: Begin): Promise<number | undefined> {
+    const wait = this.#reservations.get(reservation) ?? beginIn(this.#reservations, reservation, new Set(), begin);
     wait.cause.add(keyText(key));
     return share(wait, deadline);
   }

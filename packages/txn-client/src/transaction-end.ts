@@ -217,7 +217,7 @@ export class TransactionEnd {
     const givesWay = begin.isRepeatable || !run.hasSnapshot;
     const earlierLocks = locks.earlier;
     // The leaders would say the same, but only after the transaction had locked keys in other regions.
-    const taken = givesWay && earlierLocks === 'none' ? this.#firstClaimedKey() : undefined;
+    const taken = givesWay && earlierLocks === 'none' ? this.#firstReservedKey() : undefined;
     if (taken !== undefined) throw lostTo(taken);
     // A transaction without writes needs no validation: it is serialized at its snapshot.
     const checked = run.hasWrites ? this.#reads.checked : undefined;
@@ -241,7 +241,7 @@ export class TransactionEnd {
       hasTimeToGiveWay: () => run.hasTimeToGiveWay,
       earlierLocks,
       followsLostAnswer: this.#inDoubt !== undefined,
-      claim: begin.claim,
+      reservation: begin.reservation,
       keepAlive: () => locks.keepAlive(),
       ttlMs: () => locks.ttlMs(),
     };
@@ -249,12 +249,12 @@ export class TransactionEnd {
   }
 
   /** The first written key that another transaction of this client has to itself. */
-  #firstClaimedKey(): Uint8Array | undefined {
+  #firstReservedKey(): Uint8Array | undefined {
     const { begin, deps, writes } = this.#run;
-    const line = deps.resolver.claims;
-    if (line.size === 0 || begin.claim?.hasOvertaken || !this.#run.hasTimeToGiveWay) return undefined;
-    const isOther = ({ owner }: { readonly owner: number }): boolean => owner !== begin.claim?.id;
-    for (const [name, { key }] of writes.byKey) if (line.holdersOf(name).some(isOther)) return key;
+    const queue = deps.resolver.reservations;
+    if (queue.size === 0 || begin.reservation?.hasOvertaken || !this.#run.hasTimeToGiveWay) return undefined;
+    const isOther = ({ owner }: { readonly owner: number }): boolean => owner !== begin.reservation?.id;
+    for (const [name, { key }] of writes.byKey) if (queue.holdersOf(name).some(isOther)) return key;
     return undefined;
   }
 

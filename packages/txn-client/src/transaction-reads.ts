@@ -27,7 +27,7 @@ const pagesPerCheck = 64;
  * Invariant: all reads see one snapshot. Its timestamp moves only to a time at which all that was read is still the same.
  */
 export class TransactionReads<Data> {
-  /** The entry for whose expiry a check has failed. The next run claims it as if it wrote it, and so waits for the entry's other readers. */
+  /** The entry for whose expiry a check has failed. The next run reserves it as if it wrote it, and so waits for the entry's other readers. */
   expiredKey: Uint8Array | undefined;
   /** Made by `ensurePreconditions`. */
   preconditions: Preconditions | undefined;
@@ -36,7 +36,7 @@ export class TransactionReads<Data> {
   readonly #run: TransactionRun;
   readonly #codec: DataCodec<Data>;
   readonly #isSerializable: boolean;
-  /** All reads. A transaction of the library keeps them only under a claim, where its snapshot may have to catch up with a lock. */
+  /** All reads. A transaction of the library keeps them only under a reservation, where its snapshot may have to catch up with a lock. */
   readonly #noted: ReadSet | undefined;
   /** Under snapshot isolation, the keys that were patched, by their `keyText`. */
   #patched: Map<string, Uint8Array> | undefined;
@@ -54,9 +54,9 @@ export class TransactionReads<Data> {
     this.#run = run;
     this.#codec = codec;
     this.mayAssume = run.begin.mayAssume === true;
-    const { claim, isOfLibrary = false } = run.begin;
+    const { reservation, isOfLibrary = false } = run.begin;
     this.#isSerializable = !isOfLibrary && run.options.isolation !== 'snapshot';
-    this.#noted = isOfLibrary && claim === undefined ? undefined : new ReadSet();
+    this.#noted = isOfLibrary && reservation === undefined ? undefined : new ReadSet();
   }
 
   /**
@@ -73,8 +73,8 @@ export class TransactionReads<Data> {
     return this.#caughtUpTo === undefined && this.#cutOfLongScans() === undefined ? checkedReadsOf(checked) : undefined;
   }
 
-  /** The reads that the run after this one claims. */
-  get claimed(): ReadSet | undefined {
+  /** The reads that the run after this one reservations. */
+  get reserved(): ReadSet | undefined {
     return this.#hasFailedToCatchUp ? this.#noted : this.#toCheck();
   }
 
@@ -160,11 +160,11 @@ export class TransactionReads<Data> {
     };
   }
 
-  /** A claim's run goes before others. A first run gives way to all, and of two that cannot run again the earlier goes first. */
+  /** A reservation's run goes before others. A first run gives way to all, and of two that cannot run again the earlier goes first. */
   validator(commit: bigint): Validator {
-    const { claim, isRepeatable } = this.#run.begin;
+    const { reservation, isRepeatable } = this.#run.begin;
     const { start } = this.#run.locks;
-    const goesBefore = (other: bigint): boolean => claim !== undefined || other > start;
+    const goesBefore = (other: bigint): boolean => reservation !== undefined || other > start;
     const onExpired = (key: Uint8Array): void => {
       this.expiredKey ??= key;
     };
@@ -173,9 +173,9 @@ export class TransactionReads<Data> {
       ...snapshot,
       commit,
       goesBefore,
-      givesWay: isRepeatable && claim === undefined,
+      givesWay: isRepeatable && reservation === undefined,
       cut: this.#cutOfLongScans(),
-      claimId: claim?.id,
+      claimId: reservation?.id,
       onExpired,
     };
   }

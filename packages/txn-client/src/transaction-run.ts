@@ -1,12 +1,12 @@
 import type { BeginOptions } from './begin-options.ts';
 import { CallTime } from './call-time.ts';
-import type { Claim } from './claim.ts';
-import { reserveMs } from './claim-wait.ts';
 import type { ClientDependencies, Reader } from './client-dependencies.ts';
 import { abortedByOperator } from './contention-errors.ts';
 import { HeldLocks } from './held-locks.ts';
 import { OpenCalls } from './open-calls.ts';
 import { PatchBuffer } from './patch-buffer.ts';
+import type { Reservation } from './reservation.ts';
+import { reserveMs } from './reservation-wait.ts';
 import { TransactionError } from './transaction-error.ts';
 import { assertTransition, hasEnded, type TransactionState } from './transaction-state.ts';
 import { WriteBuffer } from './write-buffer.ts';
@@ -37,8 +37,8 @@ export interface Beginning {
   readonly isOfLibrary?: boolean | undefined;
   /** Whether the upkeep of indexes may assume what it would have to read. A further run has to follow a conflict then. */
   readonly mayAssume?: boolean | undefined;
-  /** The claim under which the transaction runs again. */
-  readonly claim?: Claim | undefined;
+  /** The reservation under which the transaction runs again. */
+  readonly reservation?: Reservation | undefined;
 }
 
 /**
@@ -74,9 +74,9 @@ export class TransactionRun {
     return this.#state;
   }
 
-  /** The error with which the transaction has to end, once the client has heard of an operator's abort, or that its claim was overruled. */
+  /** The error with which the transaction has to end, once the client has heard of an operator's abort, or that its reservation was overruled. */
   get stop(): TransactionError | undefined {
-    return this.#abort ?? this.begin.claim?.failure;
+    return this.#abort ?? this.begin.reservation?.failure;
   }
 
   get hasSnapshot(): boolean {
@@ -149,8 +149,8 @@ export class TransactionRun {
     if (error.isLostRace && this.#state.type === from && this.#abort === undefined) {
       const asking = this.locks.askForAbort(this.time().options);
       if (asking !== undefined && (await asking)) this.#abort = abortedByOperator();
-      // A further run would hear of the abort while it takes the claim.
-      if (this.begin.claim !== undefined && !this.begin.isRepeatable) await this.begin.claim.end();
+      // A further run would hear of the abort while it takes the reservation.
+      if (this.begin.reservation !== undefined && !this.begin.isRepeatable) await this.begin.reservation.end();
     }
     return this.#end(error, from);
   }
@@ -166,7 +166,7 @@ export class TransactionRun {
 
   #end(cause: TransactionError, from: Failing): TransactionError {
     const { stop } = this;
-    // The abort of a claim may have come after the commit.
+    // The abort of a reservation may have come after the commit.
     const error = this.#abort ?? (stop?.code === 'aborted' && cause.code !== 'outcomeUnknown' ? stop : cause);
     if (this.#state.type === from) this.#enter({ type: 'failed', error });
     return error;

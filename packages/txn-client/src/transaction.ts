@@ -4,7 +4,6 @@ import { keyText } from '@flotilla/region';
 import { type CloseOptions, closeOptionCheck } from '@flotilla/runtime';
 import type { BeginOptions, LockOptions } from './begin-options.ts';
 import type { BytePair } from './byte-pair.ts';
-import type { ReadRange, UsedKeys } from './claimed-keys.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
@@ -13,6 +12,7 @@ import { optionCheck } from './option-check.ts';
 import type { KeysOrRange } from './patch-buffer.ts';
 import type { KeyPatch } from './patched-key.ts';
 import { ownScanOptions, type Pair, type ScanOptions } from './read-view.ts';
+import type { ReadRange, UsedKeys } from './reserved-keys.ts';
 import type { EntryAccess, PairReader, Transaction } from './transaction-calls.ts';
 import { TransactionEnd } from './transaction-end.ts';
 import { TransactionError } from './transaction-error.ts';
@@ -128,7 +128,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   /**
-   * Names the range from which the transaction has chosen the keys that it writes. Its next run may choose others, and so claims the whole
+   * Names the range from which the transaction has chosen the keys that it writes. Its next run may choose others, and so reserves the whole
    * range. The commit does not check the range. This is for the client's own layers.
    */
   noteChoice(range: ReadRange): void {
@@ -202,18 +202,18 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** What the next run has to have to itself, after this one has lost. */
   get usedKeys(): UsedKeys {
-    const { claimed, expiredKey: expired } = this.#reads;
-    // A claim on a key that is only patched would hold up all its patchers. But two runs that have claimed it as read would keep each other out.
-    const claimsPatches = (claimed?.size ?? 0) > 0 || this.#run.begin.claim !== undefined;
+    const { reserved, expiredKey: expired } = this.#reads;
+    // A reservation on a key that is only patched would hold up all its patchers. But two runs that have reserved it as read would keep each other out.
+    const reservesPatches = (reserved?.size ?? 0) > 0 || this.#run.begin.reservation !== undefined;
     const written = [
       ...this.ownKeys,
-      ...(claimsPatches ? Array.from(this.#run.patches.byKey.values(), ({ key }) => key) : []),
+      ...(reservesPatches ? Array.from(this.#run.patches.byKey.values(), ({ key }) => key) : []),
       ...(this.#locking?.wantedKeys ?? []),
       ...(expired === undefined ? [] : [expired]),
     ];
-    // A scan that stops early may stop elsewhere each time. If the part that was read did not suffice, the whole range is claimed.
-    const ranges = this.#run.begin.claim === undefined ? claimed?.ranges : claimed?.askedRanges;
-    const read = claimed?.keys;
+    // A scan that stops early may stop elsewhere each time. If the part that was read did not suffice, the whole range is reserved.
+    const ranges = this.#run.begin.reservation === undefined ? reserved?.ranges : reserved?.askedRanges;
+    const read = reserved?.keys;
     return { written, read, ranges: this.#choice === undefined ? ranges : [...(ranges ?? []), this.#choice] };
   }
 

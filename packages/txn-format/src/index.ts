@@ -13,7 +13,6 @@ export {
   timestampIn,
   timestampOf,
 } from '@flotilla/protocol';
-export { type ClaimedKeys, ClaimLine, type ClaimPlace, type NamedRange } from './claim-line.ts';
 export {
   clearingRule,
   type Decision,
@@ -100,6 +99,7 @@ export { absentReason, applyPatch, isPatchPath, type Patch, type PatchRefusal, t
 export { isUnknownForm, packPatches, patchStored, type SentPatch, unpackPatches } from './patches/stored-patch.ts';
 export { queueCollectionPrefix } from './queue-name.ts';
 export { maxBatchGets, maxBatchScans } from './read-batch.ts';
+export { type NamedRange, type ReservationPlace, ReservationQueue, type ReservedKeys } from './reservation-queue.ts';
 export { type Ordering, rowAsJson, type SortedRow, type SortField, sortedRowRule } from './rows/best-rows.ts';
 export { type Condition, ConditionBudget, decodeCondition, encodeCondition } from './rows/condition.ts';
 export {

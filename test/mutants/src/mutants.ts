@@ -3,7 +3,6 @@ import { applicationMutants } from './mutants/application-mutants.ts';
 import { applyMutants } from './mutants/apply-mutants.ts';
 import { archiveMutants } from './mutants/archive-mutants.ts';
 import { checkedCommitMutants } from './mutants/checked-commit-mutants.ts';
-import { claimMutants } from './mutants/claim-mutants.ts';
 import { clientMutants } from './mutants/client-mutants.ts';
 import { collectionMutants } from './mutants/collection-mutants.ts';
 import { diskMutants } from './mutants/disk-mutants.ts';
@@ -25,6 +24,7 @@ import { queueMutants } from './mutants/queue-mutants.ts';
 import { readMutants } from './mutants/read-mutants.ts';
 import { recoveryMutants } from './mutants/recovery-mutants.ts';
 import { regionMutants } from './mutants/region-mutants.ts';
+import { reservationMutants } from './mutants/reservation-mutants.ts';
 import { roundTripMutants } from './mutants/round-trip-mutants.ts';
 import { schedulingMutants } from './mutants/scheduling-mutants.ts';
 import { sessionMutants } from './mutants/session-mutants.ts';
@@ -54,7 +54,7 @@ export const mutants: readonly Mutant[] = [
   ...nearbyMutants,
   ...orderMutants,
   ...patchMutants,
-  ...claimMutants,
+  ...reservationMutants,
   ...sessionMutants,
   ...archiveMutants,
   ...handoverMutants,

@@ -43,7 +43,7 @@ export interface ArchiveWriterOptions extends WriterSurroundings {
   readonly settings: ArchiveSettings;
   readonly ledger: Ledger;
   /** Holds until the writer has the archive. Without it the writer only goes on where the database has left off. */
-  readonly claiming?: Omit<AcquireOptions, 'mayBeginAnew'> | undefined;
+  readonly acquiring?: Omit<AcquireOptions, 'mayBeginAnew'> | undefined;
   /** When an empty target gets a new archive although the database has written one there. `atFirst` holds until the writer has the archive. */
   readonly beginsAnew: 'always' | 'atFirst' | 'never';
 }
@@ -121,7 +121,8 @@ export class ArchiveWriter {
     this.#isEstablished = hasWritten(known);
     const isCopy = (options.ledger.record.archives[0]?.formerClusterId ?? 0) > 0;
     this.#needsSeat =
-      !this.#isEstablished && (isCopy || options.claiming?.isFresh === true || options.settings.answersKnocks === true);
+      !this.#isEstablished &&
+      (isCopy || options.acquiring?.isFresh === true || options.settings.answersKnocks === true);
     this.#startedMs = runtime.clock.monotonicMs();
     const pastMs = runtime.clock.wallMs() - (known?.position?.mark.timeMs ?? Number.POSITIVE_INFINITY);
     this.#safeAtMs = this.#startedMs - Math.max(0, pastMs);
@@ -130,7 +131,7 @@ export class ArchiveWriter {
   }
 
   /** Whether the archive has accepted the database, though it may take no file. */
-  get isClaimed(): boolean {
+  get hasOwnership(): boolean {
     return this.#isOwner && !this.#isHalted;
   }
 
@@ -174,7 +175,7 @@ export class ArchiveWriter {
     if (this.#isSeated) await this.#within(timeoutMs, () => this.#isRestorable || this.#targetFailure !== undefined);
     this.#isStarting = false;
     // The first file takes its time if there is much to catch up with, or if old files have to make room for it.
-    const isCatchingUp = this.#goesOn && this.isClaimed && (this.#targetFailure === undefined || !allowsOutage);
+    const isCatchingUp = this.#goesOn && this.hasOwnership && (this.#targetFailure === undefined || !allowsOutage);
     if ((this.#isSeated && !this.#isHalted) || isCatchingUp) return 'started';
     const silence = `the archive ${this.settings.url} has not answered within ${formatDuration(timeoutMs)}`;
     const failure = this.#targetFailure ?? new BackupError('archiveUnavailable', silence);
@@ -308,7 +309,7 @@ export class ArchiveWriter {
   }
 
   async #runSession(): Promise<void> {
-    const { beginsAnew, claiming, environment, ledger, limits, warn } = this.#options;
+    const { beginsAnew, acquiring, environment, ledger, limits, warn } = this.#options;
     const { answersKnocks = false, intervalMs = defaultIntervalMs, keepMs } = this.settings;
     const access = this.#options.access ?? (await accessArchive(this.settings, environment, this.#runtime));
     const whileBusy = intervalMs > defaultIntervalMs ? 'whileBusy' : undefined;
@@ -320,7 +321,7 @@ export class ArchiveWriter {
       intervalMs,
       answersKnocks: answersKnocks ? 'always' : access.target.isFreeOfCharge === true ? 'whileRunning' : whileBusy,
       isStarting: () => this.#isStarting,
-      isUnused: () => claiming?.isUnused === true && this.#isStarting,
+      isUnused: () => acquiring?.isUnused === true && this.#isStarting,
       note: (text) => warn(text, 'note'),
       limits: { ...defaultArchiveLimits, ...limits },
       progress: this.#progress,
@@ -330,8 +331,8 @@ export class ArchiveWriter {
       acquiring: this.#isSeated
         ? { mayBeginAnew: beginsAnew === 'always' }
         : {
-            ...claiming,
-            silentFileId: this.#silentFileId ?? claiming?.silentFileId,
+            ...acquiring,
+            silentFileId: this.#silentFileId ?? acquiring?.silentFileId,
             mayBeginAnew: beginsAnew !== 'never',
           },
       onSuccession: () => {

@@ -7,10 +7,10 @@ import {
   byTransaction,
   type CallTime,
   type ClientDependencies,
-  claimIn,
+  reservationIn,
   TransactionError,
   yieldTo,
-  yieldToClaim,
+  yieldToReservation,
 } from '@flotilla/txn-client';
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
@@ -86,8 +86,8 @@ async function clearPage(
   while (true) {
     const asked = deps.requests.byClusterKey('clear', from, kvClearEntries, build, time.options, onLost, weight);
     const answer = await asked.catch(async (cause: unknown) => {
-      const claimed = claimIn(cause);
-      if (claimed !== undefined) overrules = await yieldToClaim(claimed, deps, time);
+      const reserved = reservationIn(cause);
+      if (reserved !== undefined) overrules = await yieldToReservation(reserved, deps, time);
       else if (!(await order.learnFrom?.(cause, time))) throw cause;
     });
     if (answer === undefined) continue;

@@ -1,4 +1,4 @@
-// The two calls on a single key. Each is one request to the key's leader, unless a transaction's lock or claim is in the way. A write for which the
+// The two calls on a single key. Each is one request to the key's leader, unless a transaction's lock or reservation is in the way. A write for which the
 // leader fetches no timestamp asks the scheduler first.
 import { currentCall } from '@flotilla/client';
 import { weightOf } from '@flotilla/client/routing';
@@ -8,11 +8,11 @@ import {
   type BytePair,
   type CallTime,
   type ClientDependencies,
-  claimIn,
   KeyTurn,
+  reservationIn,
   TransactionError,
   yieldTo,
-  yieldToClaim,
+  yieldToReservation,
 } from '@flotilla/txn-client';
 import { clusterKeyOf, leaderTimestamp, maxTimestamp, snapshotTooOld } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
@@ -54,16 +54,16 @@ export function readEntry(
 }
 
 /**
- * Joins the client's other writers of a key in their wait. The store would only tell of the lock or claim again, and thousands of such requests
- * would delay the writes to other keys. Resolves as `yieldToClaim`.
+ * Joins the client's other writers of a key in their wait. The store would only tell of the lock or reservation again, and thousands of such requests
+ * would delay the writes to other keys. Resolves as `yieldToReservation`.
  */
 function awaitKnownObstacle(deps: ClientDependencies, key: Uint8Array, time: CallTime) {
   const { waits } = deps.resolver;
   const lock = waits.lockOf(key);
   if (lock !== undefined && time.waitLeftMs > 0)
     return yieldTo([lock], { start: 0n, primary: undefined }, deps, time).then(() => undefined);
-  const claimed = waits.claimOf(key);
-  return claimed && yieldToClaim(claimed, deps, time);
+  const reserved = waits.reservationOf(key);
+  return reserved && yieldToReservation(reserved, deps, time);
 }
 
 /** A write that has met a lock. Only a patch and an increment have a turn. */
@@ -74,7 +74,7 @@ interface LockedOut {
   readonly turn: KeyTurn | undefined;
 }
 
-/** Resolves with whether the write is to be sent again. One with rows would overrule their claims too, so it takes its turn as a transaction. */
+/** Resolves with whether the write is to be sent again. One with rows would overrule their reservations too, so it takes its turn as a transaction. */
 async function awaitLock(deps: ClientDependencies, lock: kvrpcpb.LockInfo, write: LockedOut, time: CallTime) {
   const { indexGeneration, isRepeated, startTs, turn } = write;
   if (turn !== undefined && indexGeneration === undefined) await turn.behind(lock, time);
@@ -131,7 +131,7 @@ export async function writeEntry(
       ifCommitTs,
       ifStartTs,
       indexGeneration,
-      // A single write cannot name a claim. In its turn, the one that it overrules is its own.
+      // A single write cannot name a reservation. In its turn, the one that it overrules is its own.
       overrules: turn?.claimId === undefined ? overrules : true,
       bounds,
     };
@@ -151,9 +151,9 @@ export async function writeEntry(
       try {
         answer = (await asked).response;
       } catch (cause) {
-        const claimed = claimIn(cause);
-        if (claimed === undefined) throw cause;
-        overrules = await yieldToClaim(claimed, deps, time);
+        const reserved = reservationIn(cause);
+        if (reserved === undefined) throw cause;
+        overrules = await yieldToReservation(reserved, deps, time);
         continue;
       }
       writeId = undefined;

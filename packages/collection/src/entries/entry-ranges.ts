@@ -17,12 +17,12 @@ import {
   byTransaction,
   CallTime,
   type ClientDependencies,
-  claimIn,
   type NearbyReader,
+  reservationIn,
   SnapshotReader,
   toTransactionError,
   yieldTo,
-  yieldToClaim,
+  yieldToReservation,
 } from '@flotilla/txn-client';
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions } from '../call-options.ts';
@@ -95,9 +95,9 @@ export async function visitEntries(
           undefined,
           weightOfRange(undefined),
         );
-        const answer = await asked.catch((cause: unknown) => claimIn(cause) ?? Promise.reject(cause));
-        if ('claim' in answer) {
-          overrules = await yieldToClaim(answer, deps, time);
+        const answer = await asked.catch((cause: unknown) => reservationIn(cause) ?? Promise.reject(cause));
+        if ('reservation' in answer) {
+          overrules = await yieldToReservation(answer, deps, time);
           continue;
         }
         const { region, response } = answer;

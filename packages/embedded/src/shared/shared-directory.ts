@@ -269,7 +269,7 @@ export class SharedDirectory implements LocalStore {
   readonly #startArchive = async (local: LocalDatabase): Promise<void> => {
     if (this.#archive === undefined) return;
     const isOpening = this.storeId === 0;
-    await local.startArchive(isOpening ? this.#archive : { ...this.#archive, claiming: undefined }, isOpening);
+    await local.startArchive(isOpening ? this.#archive : { ...this.#archive, acquiring: undefined }, isOpening);
   };
 
   /** A stand-in makes room for a peer. */

@@ -65,7 +65,7 @@ export interface StepFacts {
   /** Gives the planner of the step's rows, which is always the same. */
   readonly rows: () => StepRows;
   readonly hits: ShortcutHits;
-  /** Answers a write of whose keys a claim keeps one, so that the step's other writes go on. */
+  /** Answers a write of whose keys a reservation keeps one, so that the step's other writes go on. */
   readonly setAside:
     | ((write: EntryWrite, keys: readonly KeyRecords[]) => kvrpcpb.WriteEntryResponse | undefined)
     | undefined;

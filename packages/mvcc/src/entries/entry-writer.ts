@@ -2,13 +2,13 @@ import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert, noteWait } from '@flotilla/runtime';
 import { expiryRule, laterOf, leaderTimestamp, ruleOf } from '@flotilla/txn-format';
-import type { Writer } from '../claims/key-claims.ts';
 import { retryableError, takenError } from '../key-error.ts';
 import type { HeldKeys } from '../latches.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
+import type { Writer } from '../reservations/key-reservations.ts';
 import { EntryStep, type EntryWrite, removalOf } from './entry-step.ts';
 import { StepRows } from './step-rows.ts';
 import { fetchTimestamps, mayComputeIn, noTimestamps } from './step-timestamps.ts';
@@ -19,8 +19,8 @@ interface Pending extends EntryWrite {
   /** The context of the write's own request. */
   readonly context?: kvrpcpb.Context | undefined;
   readonly bytes: number;
-  /** Whether `KeyClaims.retryBriefly` has sent the write. */
-  readonly isBehindClaim?: boolean;
+  /** Whether `KeyReservations.retryBriefly` has sent the write. */
+  readonly isBehindReservation?: boolean;
   readonly resolve: (response: Response | Promise<Response>) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -130,20 +130,20 @@ export class EntryWriter {
   }
 
   #answer({ addsData, context }: Group, write: Pending, response: Response): void {
-    const waits = response.regionError?.serverIsBusy?.claim !== undefined && !write.isBehindClaim;
+    const waits = response.regionError?.serverIsBusy?.claim !== undefined && !write.isBehindReservation;
     if (!waits) {
       write.resolve(response);
       return;
     }
     const again = () =>
       new Promise<Response>((resolve, reject) => {
-        this.#submit(context, addsData, { ...write, isBehindClaim: true, resolve, reject });
+        this.#submit(context, addsData, { ...write, isBehindReservation: true, resolve, reject });
       });
-    write.resolve(this.#steps.claims.retryBriefly(response, write.context ?? context, again));
+    write.resolve(this.#steps.reservations.retryBriefly(response, write.context ?? context, again));
   }
 
   /**
-   * Decides the first removals of a page in one step, at least one. A claim keeps them out together, or they overrule it together. The
+   * Decides the first removals of a page in one step, at least one. A reservation keeps them out together, or they overrule it together. The
    * answers end before a removal that needs a later step, and with one that the region refuses.
    */
   async removePage(writer: Writer, writes: readonly EntryWrite[]): Promise<readonly Response[]> {
@@ -157,7 +157,7 @@ export class EntryWriter {
     return responses as Response[];
   }
 
-  /** Commits the expiry of entries, except locked and claimed ones. Returns the region's refusal, if any. */
+  /** Commits the expiry of entries, except locked and reserved ones. Returns the region's refusal, if any. */
   async expire(context: kvrpcpb.Context, keys: readonly Uint8Array[]): Promise<errorpb.Error | undefined> {
     return (await this.expireEach(context, keys)).at(-1)?.regionError;
   }
@@ -281,7 +281,7 @@ export class EntryWriter {
     };
     const decide = (scope: RequestScope, view: RegionView) => {
       responses = this.#decide(batch, timestamps, latched, scope, view);
-      // The end of an overruled claim has just given the key to the next one in line, which must not keep the decided step out.
+      // The end of an overruled reservation has just given the key to the next one in line, which must not keep the decided step out.
       batch.overrules ||= writes.some(({ overrules }) => overrules);
       return create();
     };
@@ -299,12 +299,12 @@ export class EntryWriter {
     scope: RequestScope,
     view: RegionView,
   ) {
-    const { claims, hits, knowledge, limits } = this.#steps;
+    const { reservations, hits, knowledge, limits } = this.#steps;
     const memory = knowledge.memory(view);
     const maxReadTs = this.#steps.maxReadTs.value;
     const mayBeAppliedUpTo = knowledge.mayBeAppliedUpTo(view);
     const mayCompute = mayComputeIn(this.#steps, view);
-    const setAside = claims.hasAny(view.regionId) && !isPage ? this.#setAside.bind(this, context) : undefined;
+    const setAside = reservations.hasAny(view.regionId) && !isPage ? this.#setAside.bind(this, context) : undefined;
     let stepRows: StepRows | undefined;
     const rows = (): StepRows => {
       stepRows ??= new StepRows(scope, held, (isPage ? 2 : 1) * limits.rowBytesPerStep, view.meter);
@@ -337,13 +337,13 @@ export class EntryWriter {
     return responses;
   }
 
-  /** An expiry does not wait for the claim, since reads would wait with it. */
+  /** An expiry does not wait for the reservation, since reads would wait with it. */
   #setAside(context: kvrpcpb.Context, { key, overrules, rule }: EntryWrite, keys: readonly KeyRecords[]) {
-    const { claims } = this.#steps;
-    const kept = claims.firstKept(context.regionId, keys, { context, overrules });
+    const { reservations } = this.#steps;
+    const kept = reservations.firstKept(context.regionId, keys, { context, overrules });
     if (kept === undefined) return undefined;
-    if (rule !== expiryRule) return create({ regionError: kept.claim.refusal(key) });
-    claims.putOffExpiry(kept);
+    if (rule !== expiryRule) return create({ regionError: kept.reservation.refusal(key) });
+    reservations.putOffExpiry(kept);
     return create({ error: takenError(key) });
   }
 }

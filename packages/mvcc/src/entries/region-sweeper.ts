@@ -14,7 +14,7 @@ import { sweptKeysAtOnce as keysPerStep, type SweepLimit } from './sweep-limit.t
 
 /** Entries that expire within this time of each other share a step. */
 const gatherMs = 20;
-/** The pause after a refusal, and before a locked or claimed entry is tried again. */
+/** The pause after a refusal, and before a locked or reserved entry is tried again. */
 const retryMs = 1_000;
 /** Timers run by the monotonic clock, and the wall clock may be set meanwhile. */
 const maxSleepMs = 60_000;

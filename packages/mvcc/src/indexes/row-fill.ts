@@ -60,8 +60,8 @@ export async function fillRows(
     return create({ left });
   };
   const step = { keys, addsData: true, decide, whenLatched, computed: () => 1n, needsSafePoint: true, isGroup: true };
-  // A transaction knows how to wait for a claim.
-  return steps.change({ context }, create, { ...step, whenClaimed: () => create({ left: keys.map((_, at) => at) }) });
+  // A transaction knows how to wait for a reservation.
+  return steps.change({ context }, create, { ...step, whenReserved: () => create({ left: keys.map((_, at) => at) }) });
 }
 
 /** Has a 1 for each key that is known to have no head. Every key that has a lock or a version has one. */

@@ -35,7 +35,7 @@ class Spell {
   }
 }
 
-/** Who waits for one lock or claim, and since when. */
+/** Who waits for one lock or reservation, and since when. */
 export class WaitingClients {
   readonly #clock: Clock;
   readonly #all = new Spell();

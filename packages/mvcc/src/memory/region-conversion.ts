@@ -3,7 +3,7 @@
 //   version of the region (8), the key of the cluster at which the converted keys end
 //
 // The record speaks of keys, so it holds for every version of the region. Without a key it says that the region has the former layout.
-// Saved tombstone runs in its place begin with a timestamp, which sorts before all transactional keys, and so claim no converted key.
+// Saved tombstone runs in its place begin with a timestamp, which sorts before all transactional keys, and so reservation no converted key.
 import { compareKeys } from '@flotilla/region';
 import type { ClusterFeatures } from '../cluster-features.ts';
 import { transactionalRange } from '../records/key-walk.ts';

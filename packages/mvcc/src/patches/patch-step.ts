@@ -15,7 +15,7 @@ import { prewrite, type ReadVerdict } from '../steps/prewrite.ts';
 type Request = kvrpcpb.PrewriteRequest;
 type Response = kvrpcpb.PrewriteResponse;
 
-/** A transaction's answer; or it is left to a `later` step, or has to meet a claim `alone`, as the only writer of its step. */
+/** A transaction's answer; or it is left to a `later` step, or has to meet a reservation `alone`, as the only writer of its step. */
 export type PatchOutcome = Response | 'later' | 'alone';
 
 /** What the leader knows when it decides a step. */
@@ -28,8 +28,8 @@ export interface PatchFacts {
   readonly mayCompute: (from: bigint) => boolean;
   /** Gives the planner of the step's rows, which is always the same. */
   readonly rows: () => StepRows;
-  /** Whether a claim keeps one of these keys from the step. */
-  readonly isClaimed: (keys: readonly KeyRecords[]) => boolean;
+  /** Whether a reservation keeps one of these keys from the step. */
+  readonly isReserved: (keys: readonly KeyRecords[]) => boolean;
   /** A timestamp of the scheduler beyond which all later writes of what the step's transactions have read will commit. */
   readonly checkedUpTo: bigint;
   /** What has become of a request's reads by `checkedUpTo`. */
@@ -105,7 +105,7 @@ export class PatchStep {
     const hasRows = writes.length > own.length;
     const keys = hasRows ? writes.map(({ records }) => records) : own;
     if (hasRows && new Set(keys.map(({ name }) => name)).size < keys.length) return leftToLocks();
-    if (this.#facts.isClaimed(keys)) return 'alone';
+    if (this.#facts.isReserved(keys)) return 'alone';
     const newestCommit = keys.reduce((latest, { newest }) => laterOf(latest, newest.commit), this.#checkedCommit);
     const givenOut = laterOf(laterOf(fetchedTs, start), this.#facts.isAlone ? newestCommit : 0n);
     // The rows were not latched when the timestamp was fetched, and may have been read later.

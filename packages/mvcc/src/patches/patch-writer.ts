@@ -2,7 +2,6 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { noteWait } from '@flotilla/runtime';
 import { laterOf } from '@flotilla/txn-format';
-import type { Writer } from '../claims/key-claims.ts';
 import { StepRows } from '../entries/step-rows.ts';
 import { fetchTimestamps, mayComputeIn, noTimestamps } from '../entries/step-timestamps.ts';
 import type { HeldKeys } from '../latches.ts';
@@ -11,6 +10,7 @@ import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
 import { notePrewrite } from '../request-span.ts';
+import type { Writer } from '../reservations/key-reservations.ts';
 import type { ReadVerdict } from '../steps/prewrite.ts';
 import { findChangedKey } from '../steps/scan.ts';
 import { hasReads, isWhole, leftToLocks, type PatchOutcome, PatchStep } from './patch-step.ts';
@@ -122,7 +122,7 @@ export class PatchWriter {
     });
   }
 
-  /** The step has the transaction's own claim, and meets the claims of others as any prewrite does. */
+  /** The step has the transaction's own reservation, and meets the reservations of others as any prewrite does. */
   async #commitAlone(request: Request): Promise<Response> {
     const { reads } = request;
     const check = reads?.ranges.length ? new ReadCheck(this.#steps, request, reads) : undefined;
@@ -161,7 +161,7 @@ export class PatchWriter {
         isAlone: steps.time === undefined,
         mayCompute: mayComputeIn(steps, view),
         rows: () => (rows ??= new StepRows(scope, latched, steps.limits.rowBytesPerStep, view.meter)),
-        isClaimed: (keys) => isGroup && steps.claims.firstKept(view.regionId, keys, writer) !== undefined,
+        isReserved: (keys) => isGroup && steps.reservations.firstKept(view.regionId, keys, writer) !== undefined,
         checkedUpTo,
         checkReads: (request) => check?.verdict(scope, view) ?? this.#verdictOnKeys(request, checkedUpTo, scope),
       });

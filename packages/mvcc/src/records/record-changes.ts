@@ -35,7 +35,7 @@ export class RecordChanges {
   readonly locked: string[] = [];
   readonly unlocked: string[] = [];
 
-  /** The keys that a claim can keep from the step. The end of a write that has begun is not among them. */
+  /** The keys that a reservation can keep from the step. The end of a write that has begun is not among them. */
   readonly taken: TakenKey[] = [];
 
   /** The `keyText` of the keys whose deletion the changes commit. */

@@ -168,7 +168,7 @@ export function resumeKeyOf({ isCut, pairs, resumeKey }: kvrpcpb.ScanResponse, l
 }
 
 /**
- * Whether an entry counts as changed because it has expired. Reads leave such an entry out even while a claim puts the commit of its expiry
+ * Whether an entry counts as changed because it has expired. Reads leave such an entry out even while a reservation puts the commit of its expiry
  * off, so the records alone do not show the change.
  */
 export type ExpiryCheck = (key: Uint8Array, value: Uint8Array) => boolean;

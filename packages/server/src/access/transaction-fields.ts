@@ -84,8 +84,8 @@ const anyKeys = list<Uint8Array, unknown>(maxKeys, key);
 const writtenKeys: Rule<readonly Uint8Array[]> = { ...anyKeys, demandsOf: (keys) => writesKeys(area, keys) };
 const reservedKeys = { context, keys: { ...writtenKeys, ...list<Uint8Array, unknown>(maxReservedKeys, key) } };
 
-/** What a writer says of claims. Only its client knows the id of a claim. */
-const claimFields = { claimId: compared, endsClaim: flag, givesWay: flag, overrules: flag };
+/** What a writer says of reservations. Only its client knows the id of a reservation. */
+const reservationFields = { claimId: compared, endsClaim: flag, givesWay: flag, overrules: flag };
 
 /** With `omitsForbidden` the handler leaves out what the user may not write, so any user with a grant may ask. */
 function claimed<Value>(rule: Rule<Value>): Rule<Value, kvrpcpb.ClaimKeysRequest> {
@@ -247,7 +247,7 @@ export const transactionFields = {
     }),
     ...{ startVersion: timestamp, minCommitTs: timestampOrLeaders, forUpdateTs: timestamp, maxCommitTs: compared },
     ...{ lockTtl, useAsyncCommit: flag, tryOnePc: flag, waitMs: boundedByHandler },
-    ...claimFields,
+    ...reservationFields,
     reads: checkedReads,
     hasNoSnapshot: flag,
     isRepeated: flag,
@@ -292,7 +292,7 @@ export const transactionFields = {
   pessimisticLock: message<kvrpcpb.PessimisticLockRequest>({
     ...{ context, keys: writtenKeys, startVersion: timestamp, forUpdateTs: timestamp, lockTtl },
     primaryLock: primaryOf(({ keys }) => keys.length),
-    ...claimFields,
+    ...reservationFields,
     takesNewest: flag,
     // The store stops reading the values when they are too large together.
     returnValues: { demandsOf: (isSet, { keys }) => (isSet ? readsKeys(area, keys) : []) },
@@ -340,7 +340,7 @@ export const transactionFields = {
     waitMs: boundedByHandler,
   }),
 
-  /** A claim keeps writers waiting, as a lock does. So it needs the permission to write, also for what the transaction only reads. */
+  /** A reservation keeps writers waiting, as a lock does. So it needs the permission to write, also for what the transaction only reads. */
   claimKeys: message<kvrpcpb.ClaimKeysRequest>({
     ...{ context, claimId: compared, part: compared, age: compared, releases: flag, renews: flag },
     ...{ writtenKeys: claimed(writtenKeys), readKeys: claimed(writtenKeys), omitsForbidden: flag },

@@ -114,7 +114,7 @@ export class Ticket {
     this.#issuer.drop(this);
   }
 
-  /** The request now waits for a latch, a lock or a claim. */
+  /** The request now waits for a latch, a lock or a reservation. */
   setAside(): void {
     if (this.state === 'working' || this.state === 'stuck') this.#issuer.leave(this, 'aside');
   }

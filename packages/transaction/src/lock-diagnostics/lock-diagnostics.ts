@@ -21,7 +21,7 @@ import { askEachStore, type LockSurvey, type SurveyParts, surveyLocks } from './
  *
  * - `aborted`: the transaction is rolled back, and can never commit.
  * - `committed`: it had committed. The locks that it had left are committed too.
- * - `claimEnded`: it held only claims. It fails, unless its commit was under way.
+ * - `claimEnded`: it held only reservations. It fails, unless its commit was under way.
  * - `notFound`: no transaction with that id holds anything.
  */
 export interface AbortResult {
@@ -29,7 +29,7 @@ export interface AbortResult {
   readonly removedLocks: number;
 }
 
-/** Lists the transactions that hold locks or claims, and ends them, for operators. Every call rejects with a `TransactionError`. */
+/** Lists the transactions that hold locks or reservations, and ends them, for operators. Every call rejects with a `TransactionError`. */
 export class LockDiagnostics {
   readonly #runtime: Runtime;
   readonly #routing: ReturnType<typeof createRouting>;

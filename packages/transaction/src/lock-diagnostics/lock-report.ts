@@ -9,7 +9,7 @@ import type { LockSurvey } from './lock-survey.ts';
 export interface ShownKey {
   /** `null` for a key outside collections. */
   readonly collection: string | null;
-  /** Within the collection; `(indexes)` for a row of one of its indexes, and `(range)` for a claimed range. */
+  /** Within the collection; `(indexes)` for a row of one of its indexes, and `(range)` for a range that a transaction has reserved. */
   readonly key: string;
   /** Both together, as `orders/17`. */
   readonly text: string;
@@ -28,7 +28,7 @@ export interface ShownWaiter extends ShownKey {
   readonly idleMs: number;
 }
 
-/** A transaction that holds locks or claims. */
+/** A transaction that holds locks or reservations. */
 export interface HoldingTransaction {
   /** Its start timestamp, in decimal digits. */
   readonly id: string;
@@ -46,7 +46,7 @@ export interface HoldingTransaction {
   readonly waiters: readonly ShownWaiter[];
 }
 
-/** The transactions that hold locks or claims: those that keep others waiting first, and then the oldest. */
+/** The transactions that hold locks or reservations: those that keep others waiting first, and then the oldest. */
 export interface LockReport {
   readonly transactions: readonly HoldingTransaction[];
   /** False if some regions could not be read. */

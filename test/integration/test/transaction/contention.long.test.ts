@@ -197,19 +197,19 @@ test('a closure that always writes its own key beside the transaction ends withi
   await expect(cluster.run(calling, 2_600)).rejects.toMatchObject({ code: 'conflict' });
 });
 
-test('the claim of a client that has died ends by itself', async () => {
+test('the reservation of a client that has died ends by itself', async () => {
   await using cluster = await TestCluster.start(1);
   const through = intercepting('KvClaimKeys', (send, sent) => (sent === 1 ? send() : new Promise(() => {})));
   let isClaimed = false;
   const dead = clientOf(cluster, 'dead', { through });
   void losingOnce(cluster, dead, ['a'], () => new Promise(() => (isClaimed = true)));
-  await cluster.until('the key is claimed', () => isClaimed);
+  await cluster.until('the key is reserved', () => isClaimed);
   const startMs = cluster.world.nowMs;
   await cluster.run(clientOf(cluster, 'other').transaction((tx) => count(tx, ['a'])));
   expect(cluster.world.nowMs - startMs).toSatisfy((ms: number) => ms > 500 && ms < 1_200);
 });
 
-test('a claim that waits for a forgotten lock gives its other keys back', async () => {
+test('a reservation that waits for a forgotten lock gives its other keys back', async () => {
   await using cluster = await threeRegions();
   const db = clientOf(cluster, 'client');
   const waiting = db.transaction(async (tx) => {
@@ -248,7 +248,7 @@ test.each([1, 20])('a release wakes one of 20 waiters in %i clients', async (cli
   expect(requests).toBeLessThan(2 * 20);
 });
 
-test('the callers of one client take turns also on stores that keep no claims', async () => {
+test('the callers of one client take turns also on stores that keep no reservations', async () => {
   await using cluster = await TestCluster.start(1);
   const cause = new Error('the call is unknown');
   const through = intercepting('KvClaimKeys', async () => ({ type: 'refused', isInvalid: false, cause }));

@@ -96,7 +96,7 @@ export class SimulatedMachine implements DatabasePlace {
     const writer = new ArchiveWriter({
       settings: { url: access.target.url, keepMs, intervalMs, answersKnocks: restoresIfEmpty },
       ledger: await this.database.takeLedger(),
-      claiming: { ...opening, takeOver },
+      acquiring: { ...opening, takeOver },
       beginsAnew: 'never',
       reach: this.database.reach,
       environment: {},

@@ -1,7 +1,7 @@
-// What a transaction claims, and how that is divided into requests.
+// What a transaction reservations, and how that is divided into requests.
 import type { metapb } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion, keyText } from '@flotilla/region';
-import { type ClaimedKeys, clusterKeyOf, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
+import { clusterKeyOf, type ReservedKeys, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
 
 /** Keys that were read, whether or not they were there; an absent end is open. */
 export interface ReadRange {
@@ -17,7 +17,7 @@ export interface UsedKeys {
 }
 
 /** A key, or a range from `key` to `end`. A range's `clusterKey` is where its part begins that no leader has been asked for yet. */
-export interface ClaimItem {
+export interface ReservationItem {
   readonly use: 'written' | 'read' | 'range';
   readonly key: Uint8Array;
   readonly end?: Uint8Array | undefined;
@@ -25,10 +25,10 @@ export interface ClaimItem {
 }
 
 /** The items of one request. */
-export interface ClaimPart {
+export interface ReservationPart {
   readonly number: number;
   readonly regionId: number;
-  readonly items: readonly ClaimItem[];
+  readonly items: readonly ReservationItem[];
 }
 
 /** What one request carries at most. */
@@ -71,7 +71,7 @@ export class WantedKeys {
     return undefined;
   }
 
-  names(): ClaimedKeys {
+  names(): ReservedKeys {
     return {
       written: [...this.#written.keys()].sort(),
       read: [...this.#read.keys()],
@@ -80,8 +80,8 @@ export class WantedKeys {
   }
 
   /** In the order of their keys. */
-  items(): readonly ClaimItem[] {
-    const items: ClaimItem[] = [];
+  items(): readonly ReservationItem[] {
+    const items: ReservationItem[] = [];
     for (const key of this.#written.values()) items.push({ use: 'written', key, clusterKey: clusterKeyOf(key) });
     for (const key of this.#read.values()) items.push({ use: 'read', key, clusterKey: clusterKeyOf(key) });
     for (const { end, start: key } of this.#ranges.values())
@@ -92,13 +92,13 @@ export class WantedKeys {
 
 /** Divides items, which are in the order of their keys and begin in `region`, into those of one request and the rest. */
 export function firstPartOf(
-  open: readonly ClaimItem[],
+  open: readonly ReservationItem[],
   region: metapb.Region,
   number: number,
-): { readonly part: ClaimPart; readonly rest: readonly ClaimItem[] } {
-  const items: ClaimItem[] = [];
+): { readonly part: ReservationPart; readonly rest: readonly ReservationItem[] } {
+  const items: ReservationItem[] = [];
   /** The ranges that go on in the next region. */
-  const further: ClaimItem[] = [];
+  const further: ReservationItem[] = [];
   let [bytes, ranges] = [0, 0];
   for (const item of open) {
     const isFull = items.length === maxItems || ranges === maxRanges || bytes > maxBytes;

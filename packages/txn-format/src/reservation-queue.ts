@@ -6,8 +6,8 @@ export interface NamedRange {
   readonly end: string | undefined;
 }
 
-/** What a transaction wants to have to itself, by `keyText`. Two claims conflict if one writes a key that the other writes or reads. */
-export interface ClaimedKeys {
+/** What a transaction wants to have to itself, by `keyText`. Two reservations conflict if one writes a key that the other writes or reads. */
+export interface ReservedKeys {
   /** In ascending order, each once. */
   readonly written: readonly string[];
   /** Each once, and none of `written`. */
@@ -16,17 +16,17 @@ export interface ClaimedKeys {
   readonly ranges: readonly NamedRange[];
 }
 
-/** A claim in a line. */
-export interface ClaimPlace {
+/** A reservation in a line. */
+export interface ReservationPlace {
   /** The places of one owner do not conflict with each other. */
   readonly owner: number;
   readonly isHeld: boolean;
   readonly hasLeft: boolean;
-  /** Resolves when the claim is held, or has left. */
+  /** Resolves when the reservation is held, or has left. */
   readonly turn: Promise<void>;
 }
 
-interface Place extends ClaimPlace, ClaimedKeys {
+interface Place extends ReservationPlace, ReservedKeys {
   readonly age: bigint;
   /** Orders the places of one age. */
   readonly number: number;
@@ -39,30 +39,30 @@ interface Place extends ClaimPlace, ClaimedKeys {
 }
 
 /**
- * Gives claims their keys, the oldest claim first. A claim gets all its keys at once, and keeps them until it leaves.
+ * Gives reservations their keys, the oldest reservation first. A reservation gets all its keys at once, and keeps them until it leaves.
  *
  * Invariants:
- * - No two held claims conflict.
- * - A claim waits only for one that is held or older. So the waits form no circle, and nobody overtakes the oldest.
- * - Every list has the held claims first, and then the others by age.
+ * - No two held reservations conflict.
+ * - A reservation waits only for one that is held or older. So the waits form no circle, and nobody overtakes the oldest.
+ * - Every list has the held reservations first, and then the others by age.
  *
- * A claim waits for the nearest conflicting one before it. So a key that thousands wait for changes hands with a look at one of them.
+ * A reservation waits for the nearest conflicting one before it. So a key that thousands wait for changes hands with a look at one of them.
  */
-export class ClaimLine {
+export class ReservationQueue {
   readonly #all: Place[] = [];
-  /** The claims with ranges. */
+  /** The reservations with ranges. */
   readonly #scanners: Place[] = [];
   readonly #writers = new Map<string, Place[]>();
   readonly #readers = new Map<string, Place[]>();
   #joined = 0;
 
-  /** The claims that are held or wait. */
+  /** The reservations that are held or wait. */
   get size(): number {
     return this.#all.length;
   }
 
   /** A lower `age` is older. */
-  join(age: bigint, owner: number, { ranges, read, written }: ClaimedKeys): ClaimPlace {
+  join(age: bigint, owner: number, { ranges, read, written }: ReservedKeys): ReservationPlace {
     let proceed = (): void => {};
     const turn = new Promise<void>((resolve) => {
       proceed = resolve;
@@ -87,9 +87,9 @@ export class ClaimLine {
     return place;
   }
 
-  /** Gives a claim's keys up, or ends its wait. Does nothing the second time. */
-  leave(claim: ClaimPlace): void {
-    const place = claim as Place;
+  /** Gives a reservation's keys up, or ends its wait. Does nothing the second time. */
+  leave(reservation: ReservationPlace): void {
+    const place = reservation as Place;
     if (place.hasLeft) return;
     this.#unlist(place);
     place.hasLeft = true;
@@ -100,16 +100,16 @@ export class ClaimLine {
     place.followers.clear();
   }
 
-  /** The held claims that a write of the key with this `keyText` would disturb, the oldest first. */
-  holdersOf(name: string): ClaimPlace[] {
+  /** The held reservations that a write of the key with this `keyText` would disturb, the oldest first. */
+  holdersOf(name: string): ReservationPlace[] {
     const scanners = heldIn(this.#scanners).filter(({ ranges }) => reachInto(ranges, [name]));
     const holders = [...heldIn(this.#writers.get(name)), ...heldIn(this.#readers.get(name)), ...scanners];
     return holders.sort((one, other) => (isBefore(one, other) ? -1 : 1));
   }
 
-  /** The held claims that have the keys which a waiting claim writes. Without any, the held claim to which its wait leads. */
-  holdersAheadOf(claim: ClaimPlace): ClaimPlace[] {
-    const place = claim as Place;
+  /** The held reservations that have the keys which a waiting reservation writes. Without any, the held reservation to which its wait leads. */
+  holdersAheadOf(reservation: ReservationPlace): ReservationPlace[] {
+    const place = reservation as Place;
     const holders = place.written.flatMap((name) => this.holdersOf(name)).filter(({ owner }) => owner !== place.owner);
     if (holders.length > 0) return [...new Set(holders)];
     let ahead = place.blocker;
@@ -117,17 +117,17 @@ export class ClaimLine {
     return ahead === undefined ? [] : [ahead];
   }
 
-  /** The most claims that write one of these keys. They have to run one after another. */
+  /** The most reservations that write one of these keys. They have to run one after another. */
   mostWritersOf(names: readonly string[]): number {
     return names.reduce((most, name) => Math.max(most, this.#writers.get(name)?.length ?? 0), 0);
   }
 
-  /** Whether other claims wait for this one. */
-  hasFollowers(claim: ClaimPlace): boolean {
-    return (claim as Place).followers.size > 0;
+  /** Whether other reservations wait for this one. */
+  hasFollowers(reservation: ReservationPlace): boolean {
+    return (reservation as Place).followers.size > 0;
   }
 
-  /** Lets a place wait for the next claim that is in its way, or else gives it its keys. */
+  /** Lets a place wait for the next reservation that is in its way, or else gives it its keys. */
   #advance(place: Place): void {
     place.blocker = this.#blockerOf(place);
     if (place.blocker !== undefined) {

@@ -1,30 +1,30 @@
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
 import { clientOf, clientText, type Runtime, type TimerHandle } from '@flotilla/runtime';
-import type { ClaimedKeys, ClaimPlace } from '@flotilla/txn-format';
+import type { ReservationPlace, ReservedKeys } from '@flotilla/txn-format';
 import { WaitingClients } from '../lock-diagnostics/waiting-clients.ts';
 
-/** One part of a claim, as one request has brought it. */
-export interface ClaimPart {
-  readonly keys: ClaimedKeys;
-  place: ClaimPlace;
+/** One part of a reservation, as one request has brought it. */
+export interface ReservationPart {
+  readonly keys: ReservedKeys;
+  place: ReservationPlace;
   /** Whether the client was told that the part is held, and that no lock is in its way. */
   isGranted: boolean;
 }
 
-/** What one transaction claims in one region, and who waits for that. */
-export class RegionClaim {
-  /** The client's secret, with which it renews and releases the claim. */
+/** What one transaction reserves in one region, and who waits for that. */
+export class RegionReservation {
+  /** The client's secret, with which it renews and releases the reservation. */
   readonly id: number;
-  /** Names the claim to those who wait for it. */
+  /** Names the reservation to those who wait for it. */
   readonly name: string;
-  /** The start timestamp of the transaction's first run, by which operators know the claim. */
+  /** The start timestamp of the transaction's first run, by which operators know the reservation. */
   readonly age: bigint;
   readonly context: kvrpcpb.Context;
-  /** The writers that have waited for the claim. */
+  /** The writers that have waited for the reservation. */
   readonly waiting: WaitingClients;
   /** By their numbers. */
-  readonly parts = new Map<number, ClaimPart>();
-  /** Only a live claim keeps writers out. An overruled one is remembered so that its client can be told. */
+  readonly parts = new Map<number, ReservationPart>();
+  /** Only a live reservation keeps writers out. An overruled one is remembered so that its client can be told. */
   state: 'live' | 'overruled' | 'ended' = 'live';
   bytes = 0;
   /** The client's requests that are being answered. Without one, `lease` runs. */
@@ -34,11 +34,11 @@ export class RegionClaim {
   readonly writers = new Set<Promise<void>>();
   /** Whether a writer was told to wait at its client. */
   hasSentAway = false;
-  /** The entries whose expiry the claim has put off, by their `keyText`. */
+  /** The entries whose expiry the reservation has put off, by their `keyText`. */
   readonly expired = new Map<string, Uint8Array>();
-  /** False once another transaction has committed over an expiry that both claims put off. */
+  /** False once another transaction has committed over an expiry that both reservations put off. */
   mayOutlastExpiry = true;
-  /** The start timestamps of the transactions whose locks the claim waits for. */
+  /** The start timestamps of the transactions whose locks the reservation waits for. */
   readonly #awaited = new Set<bigint>();
   readonly #wakers = new Set<(isWoken: boolean) => void>();
   readonly #runtime: Runtime;
@@ -68,7 +68,7 @@ export class RegionClaim {
     return this.#since(this.#joinedAtMs);
   }
 
-  /** The time since the claim first kept somebody waiting. */
+  /** The time since the reservation first kept somebody waiting. */
   get inTheWayMs(): number {
     return this.#since(this.#inTheWaySinceMs);
   }
@@ -81,11 +81,11 @@ export class RegionClaim {
     this.#inTheWaySinceMs ??= this.#runtime.clock.monotonicMs();
   }
 
-  isGranted(place: ClaimPlace): boolean {
+  isGranted(place: ReservationPlace): boolean {
     return [...this.parts.values()].some((part) => part.place === place && part.isGranted);
   }
 
-  /** Lets transactions finish whose locks the claim waits for. If they waited for the claim too, the waits would form a circle. */
+  /** Lets transactions finish whose locks the reservation waits for. If they waited for the reservation too, the waits would form a circle. */
   letPass(starts: readonly bigint[]): void {
     const { size } = this.#awaited;
     for (const start of starts) if (this.#awaited.size < maxAwaited) this.#awaited.add(start);

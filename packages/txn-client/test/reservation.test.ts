@@ -1,18 +1,18 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { Deadline, SimulatedWorld } from '@flotilla/runtime';
-import { ClaimLine } from '@flotilla/txn-format';
+import { ReservationQueue } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
 import { CallTime } from '../src/call-time.ts';
-import { Claim } from '../src/claim.ts';
 import type { ClientDependencies } from '../src/client-dependencies.ts';
+import { Reservation } from '../src/reservation.ts';
 import { SharedLockWaits } from '../src/shared-lock-waits.ts';
 import { TransactionError } from '../src/transaction-error.ts';
 
 const key = Buffer.from('k');
 const refusal = new TransactionError('rejected', 'the leader takes no reservation');
 
-// Two claims could otherwise hand such a wait to each other for ever, and a store in their process would leave no turn to anything else.
-test('a claim begins no wait for a lock that it knows only from a wait that has ended', async () => {
+// Two reservations could otherwise hand such a wait to each other for ever, and a store in their process would leave no turn to anything else.
+test('a reservation begins no wait for a lock that it knows only from a wait that has ended', async () => {
   for (let continuations = 0; continuations < 8; continuations += 1) {
     const runtime = new SimulatedWorld(1).createRuntime('client');
     const waits = new SharedLockWaits();
@@ -21,15 +21,15 @@ test('a claim begins no wait for a lock that it knows only from a wait that has 
       runtime,
       config: { timeoutMs: 10_000 },
       maxWaitMs: 500,
-      resolver: { waits, claims: new ClaimLine(), hasEnded: () => false },
+      resolver: { waits, reservations: new ReservationQueue(), hasEnded: () => false },
       requests: { single: async (name: string) => asked.push(name), byClusterKey: () => Promise.reject(refusal) },
     } as unknown as ClientDependencies;
     const lock = kvrpcpb.LockInfo.create({ key, primaryLock: key, lockVersion: 2n });
     const waiting = waits.join(lock, new Deadline(runtime, {}), async () => {
       for (let left = continuations; left > 0; left -= 1) await undefined;
     });
-    const claim = new Claim(1n, deps).add({ written: [key], read: [], ranges: [] });
-    expect(await Promise.all([claim.take(new CallTime(deps)), waiting])).toEqual(['local', 0]);
+    const reservation = new Reservation(1n, deps).add({ written: [key], read: [], ranges: [] });
+    expect(await Promise.all([reservation.take(new CallTime(deps)), waiting])).toEqual(['local', 0]);
     expect(asked).toEqual([]);
   }
 });

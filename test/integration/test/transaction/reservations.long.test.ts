@@ -29,7 +29,7 @@ afterEach(async () => {
 });
 
 /** Begins a report of the orders that loses its first run. Resolves when the second has counted, with the report's end. */
-async function claimedReport(workMs: number) {
+async function reservedReport(workMs: number) {
   let runs = 0;
   const body = async (tx: Tx) => {
     const count = await tx.in(db.collection('orders')).count();
@@ -65,13 +65,13 @@ const writers: Record<string, (client: Client) => Promise<unknown>> = {
 
 describe.each(Object.keys(writers))('a %s', (name) => {
   test('waits for a report of eight seconds, which commits and is warned', async () => {
-    const { ended } = await claimedReport(8_000);
+    const { ended } = await reservedReport(8_000);
     expect((await cluster.run(Promise.all([ended, writers[name]!(other)])))[0]).toBe(2);
     expect(warnings).toEqual([expect.stringMatching(/"orders".*db\.snapshot\(\)/)]);
   });
 
   test.each(['the same', 'another'])('of %s client ends a longer report, which is not run again', async (whose) => {
-    const { ended } = await claimedReport(12_000);
+    const { ended } = await reservedReport(12_000);
     await cluster.run(writers[name]!(whose === 'another' ? other : db), 9_500);
     const message = expect.stringContaining('db.snapshot()');
     expect(await cluster.run(ended)).toMatchObject({ code: 'conflict', attempts: 2, message });
@@ -79,7 +79,7 @@ describe.each(Object.keys(writers))('a %s', (name) => {
 });
 
 test.each([false, true])(
-  'writes that wait for a claim share one request, and hold up no other (index: %s)',
+  'writes that wait for a reservation share one request, and hold up no other (index: %s)',
   async (hasIndex) => {
     let waits = 0;
     const through = intercepting('KvAwaitUnlock', (send, count) => {
@@ -90,7 +90,7 @@ test.each([false, true])(
     const orders = web.collection<{ n: number }>('orders');
     if (hasIndex) await cluster.run(orders.createIndex('n', { on: 'n' }));
     await cluster.run(orders.put('warm', { n: 0 }));
-    const { ended } = await claimedReport(3_000);
+    const { ended } = await reservedReport(3_000);
     const puts = Promise.all(range(100).map((n) => orders.put(`order ${n}`, { n })));
     await cluster.sleep(1_000);
     await cluster.run(web.collection('sessions').put('a', 1), 100);
@@ -102,7 +102,7 @@ test.each([false, true])(
 test.each(['get', 'getForUpdate'] as const)(
   'a rush on one key with %s ends a report early enough for all its turns',
   async (read) => {
-    const { ended } = await claimedReport(12_000);
+    const { ended } = await reservedReport(12_000);
     const call = () =>
       other.transaction(async (tx) => {
         const orders = tx.in(other.collection<number>('orders'));
@@ -116,8 +116,8 @@ test.each(['get', 'getForUpdate'] as const)(
   },
 );
 
-test('a lock with a wait of its own ends no claim, and says what it has waited for', async () => {
-  const { ended } = await claimedReport(2_000);
+test('a lock with a wait of its own ends no reservation, and says what it has waited for', async () => {
+  const { ended } = await reservedReport(2_000);
   const tx = await cluster.run(other.begin());
   await cluster.run(tx.getForUpdate('a'));
   await expect(cluster.run(tx.in(other.collection('orders')).getForUpdate('new', { waitMs: 300 }))).rejects.toThrow(
@@ -140,7 +140,7 @@ test('slow transactions on one key do not end each other, and a put gets its tur
   await cluster.run(all);
 });
 
-test('a claim waits for a commit that is under way inside its range', async () => {
+test('a reservation waits for a commit that is under way inside its range', async () => {
   const through = intercepting('KvCommit', (send) => sleep(200).then(send));
   const slow = clientOf(cluster, 'slow', { through, config: { onePhaseCommit: false, maxAsyncCommitKeys: 0 } });
   const counting = db.transaction(async (tx) => {
@@ -155,12 +155,12 @@ test('a claim waits for a commit that is under way inside its range', async () =
 });
 
 test.each(['b', 'z'])(
-  'a claim lets the holder of the lock on %s finish, which wants another of its keys',
+  'a reservation lets the holder of the lock on %s finish, which wants another of its keys',
   async (key) => {
     await cluster.orders.split(clusterKeyOf(Buffer.from('m')));
     const holder = await cluster.run(other.begin());
     await cluster.run(holder.getForUpdate(key));
-    const claiming = db.transaction(async (tx) => {
+    const reserving = db.transaction(async (tx) => {
       if (tx.attempt === 1) await tx.outside(() => other.transaction(async (inner) => inner.put('a', 'first')));
       for (const one of ['a', key]) tx.put(one, 'claimed');
       tx.put('a2', 'claimed');
@@ -171,15 +171,15 @@ test.each(['b', 'z'])(
       holder.getForUpdate('a2').then(() => holder.commit()),
       80,
     );
-    expect(await cluster.run(claiming)).toBe(2);
+    expect(await cluster.run(reserving)).toBe(2);
   },
 );
 
-describe('an entry that expires under a claim', () => {
+describe('an entry that expires under a reservation', () => {
   test('is not read, costs no run, and is removed afterwards', async () => {
     const orders = other.collection('orders');
     await cluster.run(orders.put('hold', 1, { ttlMs: 1_500 }));
-    const { ended } = await claimedReport(1_000);
+    const { ended } = await reservedReport(1_000);
     const changes = orders.watch({ key: 'hold' });
     await cluster.run(changes.next());
     const change = changes.next();
@@ -242,7 +242,7 @@ describe('locks', () => {
     expect(values.map((one) => one === value)).toEqual([true, true, true]);
   });
 
-  test('a lost run claims all keys that it has asked for', async () => {
+  test('a lost run reserves all keys that it has asked for', async () => {
     const keys = [...'abcd'];
     let late: Promise<void> | undefined;
     const locking = db.transaction(async (tx) => {
@@ -319,7 +319,7 @@ describe('a closure that forgets an await', () => {
   });
 });
 
-test('a claim whose region is split lets its waiting writers go on when its run ends', async () => {
+test('a reservation whose region is split lets its waiting writers go on when its run ends', async () => {
   let runs = 0;
   let onSplit = (): void => {};
   const split = new Promise<void>((resolve) => {
@@ -346,7 +346,7 @@ test('a claim whose region is split lets its waiting writers go on when its run 
   await cluster.run(written, 200);
 });
 
-test('a claim that gets its turn after a split leaves the line of its former region to the next one', async () => {
+test('a reservation that gets its turn after a split leaves the line of its former region to the next one', async () => {
   await using own = await TestCluster.start(1);
   const pause = Promise.withResolvers<void>();
   const add = (name: string, isSlow: boolean) => {
@@ -368,13 +368,13 @@ test('a claim that gets its turn after a split leaves the line of its former reg
   await own.run(Promise.all([holding, ...waiting]), 250);
 });
 
-test('a claim in the process of its store waits for a lock, and does not ask again at once', async () => {
+test('a reservation in the process of its store waits for a lock, and does not ask again at once', async () => {
   await using own = await TestCluster.start(1, { fastPath: 'embedded' });
-  let claims = 0;
+  let reservations = 0;
   const through = intercepting('KvClaimKeys', (send, count) => {
-    claims = count;
+    reservations = count;
     // The simulated clock stands still while a client asks without a pause.
-    if (claims > 1_000) throw new Error('the claim asks without a pause');
+    if (reservations > 1_000) throw new Error('the reservation asks without a pause');
     return send();
   });
   const holder = await own.run(clientOf(own, 'holder').begin());
@@ -384,6 +384,6 @@ test('a claim in the process of its store waits for a lock, and does not ask aga
     const locking = waiter.transaction((tx) => tx.getForUpdate('k'), { timeoutMs });
     await expect(own.run(locking)).rejects.toMatchObject({ code: 'lockTimeout' });
   }
-  expect(claims).toBeGreaterThan(0);
-  expect(claims).toBeLessThan(200);
+  expect(reservations).toBeGreaterThan(0);
+  expect(reservations).toBeLessThan(200);
 });

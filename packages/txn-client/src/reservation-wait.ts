@@ -1,25 +1,25 @@
-// No call fails because of another's claim. A writer waits for a claim until it has only its reserve of time left, and then overrules the claim.
+// No call fails because of another's reservation. A writer waits until its time is nearly over, and then overrules the reservation.
 
 import { during, RegionRefusalError } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { Deadline } from '@flotilla/runtime';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import { claimedFor } from './contention-errors.ts';
+import { reservedFor } from './contention-errors.ts';
 import { resumeInTurn } from './lock-wait.ts';
-import type { ClaimedKey } from './shared-lock-waits.ts';
+import type { ReservedKey } from './shared-lock-waits.ts';
 
 /** The time that each call is expected to take when many go on together. */
 export const msPerCall = 2;
 
-/** The claim for which a store has refused a write; `undefined` for any other failure. */
-export function claimIn(error: unknown): ClaimedKey | undefined {
+/** The reservation for which a store has refused a write; `undefined` for any other failure. */
+export function reservationIn(error: unknown): ReservedKey | undefined {
   const {
-    claim,
+    claim: reservation,
     claimedKey: key,
     claimHolder: holder,
   } = (error instanceof RegionRefusalError && error.regionError.serverIsBusy) || {};
-  return claim === undefined || key === undefined ? undefined : { claim, key, holder };
+  return reservation === undefined || key === undefined ? undefined : { reservation, key, holder };
 }
 
 /** The time that a call keeps for its own work, and for the `aheadMs` of its client's calls that will go first. For a lone call it is one of the default ten seconds. */
@@ -29,27 +29,27 @@ export function reserveMs({ limitMs }: CallTime, aheadMs = 0): number {
 }
 
 /**
- * Waits for a claim, in one wait with the client's other calls. Resolves with true if the writer's next request has to overrule.
+ * Waits for a reservation, in one wait with the client's other calls. Resolves with true if the writer's next request has to overrule.
  *
  * @throws {TransactionError} with code `lockTimeout` after `mostMs`, or if no time is left for that request; or `cancelled`.
  */
-export async function yieldToClaim(
-  claimed: ClaimedKey,
+export async function yieldToReservation(
+  reserved: ReservedKey,
   deps: ClientDependencies,
   time: CallTime,
   { mayHaveLocks = false, mostMs = Number.POSITIVE_INFINITY } = {},
 ): Promise<true | undefined> {
   const { waits } = deps.resolver;
   const { remainingMs } = time;
-  // A call that was late before it met the claim still gives a short claim the time to end.
-  const dueInMs = Math.max(remainingMs - reserveMs(time, msPerCall * waits.callsBehind(claimed)), remainingMs / 4);
+  // A call that was late before it met the reservation still gives a short reservation the time to end.
+  const dueInMs = Math.max(remainingMs - reserveMs(time, msPerCall * waits.callsBehind(reserved)), remainingMs / 4);
   const deadline = new Deadline(deps.runtime, { signal: time.options.signal, timeoutMs: Math.min(dueInMs, mostMs) });
   const ahead = await during(
     'lock',
-    waits.joinBehind(claimed, deadline, (signal) => awaitEnd(claimed, deps, signal)),
+    waits.joinBehind(reserved, deadline, (signal) => awaitEnd(reserved, deps, signal)),
   );
   time.throwIfCancelled();
-  const timeout = () => claimedFor(claimed.key, time.spentMs, claimed.holder);
+  const timeout = () => reservedFor(reserved.key, time.spentMs, reserved.holder);
   if (deadline.spentMs > time.limitMs / 4) time.heldUpBy(timeout);
   if (time.isTooLateToAsk || (ahead === undefined && mostMs < dueInMs)) throw time.named(timeout());
   if (ahead !== undefined && !mayHaveLocks) await resumeInTurn(ahead, deps, time);
@@ -57,10 +57,14 @@ export async function yieldToClaim(
 }
 
 /** Also resolves if the leader cannot be asked, since the writers' own requests then find out more. */
-async function awaitEnd({ claim, key }: ClaimedKey, deps: ClientDependencies, signal: AbortSignal): Promise<void> {
+async function awaitEnd(
+  { reservation, key }: ReservedKey,
+  deps: ClientDependencies,
+  signal: AbortSignal,
+): Promise<void> {
   const { kvAwaitUnlock } = flotillapb.Transactions;
   const build = (context: kvrpcpb.Context) =>
-    kvrpcpb.AwaitUnlockRequest.create({ context, key, claim, waitMs: deps.maxWaitMs });
+    kvrpcpb.AwaitUnlockRequest.create({ context, key, claim: reservation, waitMs: deps.maxWaitMs });
   while (true) {
     const answer = await deps.requests.single('await claim', key, kvAwaitUnlock, build, { signal }).catch(() => {});
     if (answer?.isClaimed !== true) return;

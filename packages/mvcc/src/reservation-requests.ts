@@ -1,69 +1,70 @@
-// Answers the requests by which a transaction takes, renews and releases its claim.
+// Answers the requests by which a transaction takes, renews and releases its reservation.
 import { kvrpcpb } from '@flotilla/protocol';
 import type { Timers } from '@flotilla/runtime';
 import { holdsKey } from '@flotilla/txn-format';
-import type { ClaimPart, RegionClaim } from './claims/region-claim.ts';
 import { lockedError, maxKeyErrors } from './key-error.ts';
 import { checkRegion } from './region-check.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { RequestScope } from './request-scope.ts';
+import type { RegionReservation, ReservationPart } from './reservations/region-reservation.ts';
 
 type Request = kvrpcpb.ClaimKeysRequest;
 type Response = kvrpcpb.ClaimKeysResponse;
 
-/** A claim ends this long after its last request, and the time for which its client may be busy. So a dead client's claim ends too. */
+/** A reservation ends this long after its last request, and the time for which its client may be busy. So a dead client's reservation ends too. */
 const leaseMs = 1_000;
 const maxBusyMs = 600_000;
-/** A claim looks at no more locks in a range. One that it misses may cost a run. */
+/** A reservation looks at no more locks in a range. One that it misses may cost a run. */
 const maxRangeLocks = 4_096;
 
 const { create } = kvrpcpb.ClaimKeysResponse;
 
-/** Waits for a claim's turn, and then for the locks on its keys and in its ranges. */
-export async function answerClaim(request: Request, steps: RegionSteps): Promise<Response> {
+/** Waits for a reservation's turn, and then for the locks on its keys and in its ranges. */
+export async function answerReservation(request: Request, steps: RegionSteps): Promise<Response> {
   const { busyMs = 0, overrulesAfterMs, ranges, readKeys, releases, renews, writtenKeys } = request;
-  const { claims, runtime } = steps;
+  const { reservations, runtime } = steps;
   const context = contextOf(request);
   const entered = checkRegion(steps.storage, context, { keys: [...writtenKeys, ...readKeys], ranges });
   if (entered.type === 'refused') return create({ regionError: entered.error });
-  const known = claims.of(request) ?? (releases || renews ? claims.withPart(request) : undefined);
+  const known = reservations.of(request) ?? (releases || renews ? reservations.withPart(request) : undefined);
   const isNew = known?.state !== 'overruled' && known?.parts.has(request.part) !== true;
   const joins = isNew && !releases && !renews && writtenKeys.length + readKeys.length + ranges.length > 0;
-  const claim = joins ? claims.join(context, request) : known;
+  const reservation = joins ? reservations.join(context, request) : known;
   // A store without room keeps nothing, and lets the transaction run.
-  if (claim === undefined) return create({ isHeld: true });
+  if (reservation === undefined) return create({ isHeld: true });
   if (joins) steps.hits.reservations += 1;
-  const part = claim.parts.get(request.part);
-  claim.asking += 1;
-  claim.lease?.cancel();
+  const part = reservation.parts.get(request.part);
+  reservation.asking += 1;
+  reservation.lease?.cancel();
   try {
-    if (request.passedLock !== undefined) claim.letPass([request.passedLock]);
+    if (request.passedLock !== undefined) reservation.letPass([request.passedLock]);
     let response = create({ isHeld: part?.place.isHeld !== false });
-    if (part !== undefined && !releases && !renews && claim.state === 'live') {
-      if (overrulesAfterMs !== undefined && !part.place.isHeld) claims.overruleFor(claim, part, overrulesAfterMs);
+    if (part !== undefined && !releases && !renews && reservation.state === 'live') {
+      if (overrulesAfterMs !== undefined && !part.place.isHeld)
+        reservations.overruleFor(reservation, part, overrulesAfterMs);
       if (!part.place.isHeld) await within(runtime.timers, request.waitMs, part.place.turn);
-      response = part.place.isHeld ? await awaitLocks(request, claim, part, steps) : create();
+      response = part.place.isHeld ? await awaitLocks(request, reservation, part, steps) : create();
     }
-    // The client asks again in the region that has the keys now, and would not release a place in this line.
-    if (response.regionError?.epochNotMatch !== undefined) claims.end(claim);
-    if (claims.hasFollowers(claim)) claim.noteInTheWay();
-    const isOverruled = claim.state === 'overruled' || undefined;
-    const isAborted = steps.notes.isAbortOrdered(claim.age) || undefined;
-    return { ...response, isOverruled, isAborted, inTheWayMs: Math.floor(claim.inTheWayMs) || undefined };
+    // The client asks again in the region that has the keys now, and would not release a place in this wait queue.
+    if (response.regionError?.epochNotMatch !== undefined) reservations.end(reservation);
+    if (reservations.hasFollowers(reservation)) reservation.noteInTheWay();
+    const isOverruled = reservation.state === 'overruled' || undefined;
+    const isAborted = steps.notes.isAbortOrdered(reservation.age) || undefined;
+    return { ...response, isOverruled, isAborted, inTheWayMs: Math.floor(reservation.inTheWayMs) || undefined };
   } finally {
-    claim.asking -= 1;
-    if (releases) claims.end(claim);
+    reservation.asking -= 1;
+    if (releases) reservations.end(reservation);
     const lastsMs = leaseMs + (part?.isGranted !== false ? Math.min(busyMs, maxBusyMs) : 0);
-    if (claim.asking === 0 && claim.state !== 'ended')
-      claim.lease = runtime.timers.after(lastsMs, () => claims.end(claim));
+    if (reservation.asking === 0 && reservation.state !== 'ended')
+      reservation.lease = runtime.timers.after(lastsMs, () => reservations.end(reservation));
   }
 }
 
-/** A run that began beside a lock would lose again. The latches let the writes pass that were under way before the claim was held. */
+/** A run that began beside a lock would lose again. The latches let the writes pass that were under way before the reservation was held. */
 async function awaitLocks(
   request: Request,
-  claim: RegionClaim,
-  part: ClaimPart,
+  reservation: RegionReservation,
+  part: ReservationPart,
   steps: RegionSteps,
 ): Promise<Response> {
   const { clock } = steps.runtime;
@@ -73,20 +74,20 @@ async function awaitLocks(
   const decide = (scope: RequestScope): Response => {
     const errors = locksOn(keys, request.writtenKeys.length, scope);
     part.isGranted = errors.length === 0;
-    claim.letPass(errors.flatMap(({ locked }) => locked?.lockVersion ?? []));
-    return create({ isHeld: claim.state === 'live', errors });
+    reservation.letPass(errors.flatMap(({ locked }) => locked?.lockVersion ?? []));
+    return create({ isHeld: reservation.state === 'live', errors });
   };
   while (true) {
     const response = await steps.change(request, create, { keys, isGroup: true, decide, isFinal: () => true });
     const lock = response.errors[0]?.locked;
     const leftMs = Math.floor(endMs - clock.monotonicMs());
-    if (lock === undefined || leftMs <= 0 || claim.state !== 'live') return response;
+    if (lock === undefined || leftMs <= 0 || reservation.state !== 'live') return response;
     await steps.waiters.wait(contextOf(request), lock, leftMs);
   }
 }
 
 /** The keys in a part's ranges that are locked, or may be by a step under way. If the region refuses, it refuses the step that follows too. */
-async function keysInUse(request: Request, part: ClaimPart, steps: RegionSteps): Promise<Uint8Array[]> {
+async function keysInUse(request: Request, part: ReservationPart, steps: RegionSteps): Promise<Uint8Array[]> {
   const view = steps.storage.view(contextOf(request));
   if (view.type === 'refused') return [];
   const locked = steps.knowledge.memory(view.value).locked.names();
@@ -104,8 +105,8 @@ async function keysInUse(request: Request, part: ClaimPart, steps: RegionSteps):
 }
 
 /**
- * The locks that would spoil the claim's run, where the first `written` keys are written. A key that is only read may stay locked for update,
- * since the claim keeps the lock's holder from writing the key.
+ * The locks that would spoil the reservation's run, where the first `written` keys are written. A key that is only read may stay locked for update,
+ * since the reservation keeps the lock's holder from writing the key.
  */
 function locksOn(keys: readonly Uint8Array[], written: number, scope: RequestScope): kvrpcpb.KeyError[] {
   const errors: kvrpcpb.KeyError[] = [];
