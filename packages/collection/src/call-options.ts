@@ -99,3 +99,10 @@ export function checkedTtl(ttlMs: unknown): number {
   if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= maxSpanMs) return Math.ceil(ttlMs);
   throw invalid(`ttlMs: must be a number of milliseconds above 0 and up to a hundred years, got ${shown(ttlMs)}`);
 }
+
+/** A whole number of at least 1, or `Infinity`. @throws {TransactionError} with code `invalidArgument`. */
+export function checkedCount(option: string, given: unknown): number {
+  if (given === Number.POSITIVE_INFINITY || (Number.isSafeInteger(given) && (given as number) > 0))
+    return given as number;
+  throw invalid(`${option}: must be a whole number of at least 1, got ${shown(given)}`);
+}

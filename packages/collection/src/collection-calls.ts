@@ -11,6 +11,7 @@ import type { DeclaredBy, EnsureCall, IfNamed, IndexDeclarations } from './index
 import type { IndexCalls } from './indexes/index-calls.ts';
 import type { PatchCall } from './patches/patch-calls.ts';
 import type { RewriteOptions, RewriteResult } from './rewrite.ts';
+import type { ListedPage, ListingOptions } from './rows/listing-calls.ts';
 import type { AggregateCall, WhereOption } from './rows/where-calls.ts';
 import type { TupleKey } from './values/tuple-key.ts';
 import type { ValueCodec } from './values/value-codec.ts';
@@ -139,10 +140,10 @@ export interface WhereCalls<Value, Key> {
     range?: Reading<EntryRange<Bound<Key>> & WhereOption<Same>>,
     options?: Reading,
   ): AsyncGenerator<Key>;
-  page<Same = Value>(
-    range?: Reading<KeyRange<Bound<Key>> & PageOptions<Value, Key> & WhereOption<Same>>,
+  page<Same = Value, Total extends boolean = boolean>(
+    range?: Reading<KeyRange<Bound<Key>> & PageOptions<Value, Key> & WhereOption<Same> & ListingOptions<Same, Total>>,
     options?: Reading,
-  ): Promise<Page<Value, Key>>;
+  ): Promise<ListedPage<Value, Key, Total>>;
   count<Same = Value>(range?: Reading<KeyRange<Bound<Key>> & WhereOption<Same>>, options?: Reading): Promise<number>;
   clear<Same = Value>(
     ...args: [] | [range: Options<KeyRange<Bound<Key>> & WhereOption<Same>>, options?: Options | undefined]

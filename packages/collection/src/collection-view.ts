@@ -29,7 +29,9 @@ import { entryPatch } from './patches/entry-patch.ts';
 import type { Patch } from './patches/patch-calls.ts';
 import type { PendingUpdates } from './pending-updates.ts';
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
-import { aggregateRange, selectedRuns } from './rows/selected-reads.ts';
+import { isListing, keySource, Listing, listingOptions } from './rows/listing.ts';
+import type { ListedPage, ListingOptions } from './rows/listing-calls.ts';
+import { selectedRuns } from './rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from './rows/where.ts';
 import type { Aggregated, FieldPaths, Groupings, SumPaths, TotalsOptions, WhereOption } from './rows/where-calls.ts';
 
@@ -102,16 +104,24 @@ export class CollectionView<Value, Key = string> {
   }
 
   /** Some entries of a range, with the cursor that leads to the next ones. */
-  page<Same = Value>(
-    range?: KeyRange<Bound<Key>> & PageOptions<Value, Key> & WhereOption<Same>,
-  ): Promise<Page<Value, Key>>;
+  page<Same = Value, Total extends boolean = boolean>(
+    range?: KeyRange<Bound<Key>> & PageOptions<Value, Key> & WhereOption<Same> & ListingOptions<Same, Total>,
+  ): Promise<ListedPage<Value, Key, Total>>;
   page(range?: KeyRange<Bound<Key>> & PageOptions<Value, Key>): Promise<Page<Value, Key>>;
   async page(range: KeyRange<Bound<Key>> & PageOptions<Value, Key> = {}, options?: unknown): Promise<Page<Value, Key>> {
     refuseOptions('page', options);
-    checkRange('page', range, { ...scanOptions, ...pageOptions });
+    checkRange('page', range, { ...scanOptions, ...pageOptions, ...listingOptions });
     const shape = this.#shape;
     const pager = new Pager(range);
-    const rest = pager.rest(shape.prefix, shape.storedRange(range, range.reverse));
+    const stored = shape.storedRange(range, range.reverse);
+    if (isListing(range)) {
+      const listing = new Listing(shape, range, pager);
+      const selector = selectorOf(shape, range);
+      const coming = this.#reader(stored);
+      const source = keySource(types.isPromise(coming) ? await coming : coming, shape.prefix, stored, selector);
+      return listing.read(listing.pairs(source), (pair) => shape.entryOf(pair));
+    }
+    const rest = pager.rest(shape.prefix, stored);
     const pairs = itemsOf(this.#reader, rest, selectorOf(shape, range), pager.scanLimit, (pair) => pair);
     return pager.read(pairs, (pair) => shape.entryOf(pair));
   }
@@ -152,7 +162,7 @@ export class CollectionView<Value, Key = string> {
     const stored = this.#shape.storedRange(range);
     const aggregation = new Aggregation(this.#shape, range);
     const coming = this.#reader(stored);
-    await aggregateRange(types.isPromise(coming) ? await coming : coming, stored, aggregation);
+    await aggregation.addRange(types.isPromise(coming) ? await coming : coming, stored);
     return aggregation;
   }
 

@@ -86,6 +86,7 @@ export { type TakeBackOptions, takeBackStep } from './migration/step-take-back.t
 export type { Patch } from './patches/patch-calls.ts';
 export type { RewriteOptions, RewriteResult } from './rewrite.ts';
 export { RoutedCollection } from './routed-collection.ts';
+export type { OrderBy } from './rows/listing-calls.ts';
 export {
   allOf,
   anyOf,

@@ -55,7 +55,7 @@ import { collectionCalls } from './observed-calls.ts';
 import { entryPatch } from './patches/entry-patch.ts';
 import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewrite.ts';
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
-import { aggregateRange } from './rows/selected-reads.ts';
+import { isListing, keySource, Listing, listingOptions } from './rows/listing.ts';
 import { selectorOf, whereOption } from './rows/where.ts';
 import { refuseInClosures } from './running-closures.ts';
 import type { ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';
@@ -76,7 +76,7 @@ const known = {
   update: { ...callOptions, ...expiryOptions },
   increment: { ...callOptions, ...incrementOptions },
   scan: { ...readOptions, ...scanOptions },
-  page: { ...readOptions, ...scanOptions, ...pageOptions },
+  page: { ...readOptions, ...scanOptions, ...pageOptions, ...listingOptions },
   count: { ...readOptions, ...boundOptions, ...whereOption },
   aggregate: { ...readOptions, ...boundOptions, ...aggregateOptions },
   watch: { ...callOptions, after: true, initial: true, previous: true },
@@ -283,6 +283,11 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     return this.#walk('keys', range, options, ({ key }) => this.#shape.keyOf(key));
   }
 
+  /** The type of the result follows from `total`, and so is the caller's to name. */
+  page<Listed>(
+    range?: ReadOptions & KeyRange<Bound<Key>> & PageOptions<Value, Key>,
+    options?: ReadOptions,
+  ): Promise<Listed>;
   async page(
     range: ReadOptions & KeyRange<Bound<Key>> & PageOptions<Value, Key> = {},
     options?: ReadOptions,
@@ -290,6 +295,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     checkRange('page', range, known.page);
     const shape = this.#shape;
     const pager = new Pager(range);
+    if (isListing(range)) return this.#list(range, options, new Listing(shape, range, pager));
     const pairs = this.#walk('page', range, options, (pair) => pair, pager);
     return pager.read(pairs, (pair) => shape.entryOf(pair));
   }
@@ -406,6 +412,26 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     );
   }
 
+  #list(
+    range: ReadOptions & EntryRange<Bound<Key>>,
+    options: ReadOptions | undefined,
+    listing: Listing<Value, Key>,
+  ): Promise<Page<Value, Key>> {
+    checkOptions('page', options, readOptions);
+    const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
+    const shape = this.#shape;
+    const stored = shape.storedRange(range, range.reverse);
+    const selector = selectorOf(shape, range);
+    const snapshot = () => this.#snapshot(limits);
+    async function* pairs() {
+      yield* listing.pairs(keySource(await snapshot(), shape.prefix, stored, selector));
+    }
+    const admitted = admittedItems(pairs(), (first) =>
+      admit(this.#deps, limits, weightOfRange(undefined), () => first(), kindOfRead(limits)),
+    );
+    return listing.read(admitted, (pair) => shape.entryOf(pair));
+  }
+
   #aggregate(range: ReadOptions & KeyRange<Bound<Key>>, options: ReadOptions | undefined): Promise<Aggregation> {
     const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const stored = this.#shape.storedRange(range);
@@ -418,7 +444,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
         totals.addCount(
           await visitEntries(deps, stored, false, limits, nearbyReaderOf(deps, this.#shape.prefix, limits)),
         );
-      else await aggregateRange(await this.#snapshot(limits), stored, aggregation);
+      else await aggregation.addRange(await this.#snapshot(limits), stored);
       return aggregation;
     };
     return admit(deps, limits, weightOfRange(undefined), read, kindOfRead(limits));

@@ -86,6 +86,7 @@ export {
   type NewJob,
   not,
   type Operator,
+  type OrderBy,
   oneOf,
   type Page,
   type PageOptions,

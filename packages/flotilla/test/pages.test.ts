@@ -140,7 +140,18 @@ test.for([
   [{ maxExamined: 0.5 }, 'maxExamined: must be'],
   [{ cursor: {} }, 'cursor: must be a string'],
   [{ filter: { n: 1 } }, 'filter: must be a function'],
-  [{ offset: 3 }, "unknown option 'offset'"],
+  [{ offset: -1 }, 'offset: must be a whole number'],
+  [{ offset: '3' }, 'offset: must be a whole number'],
+  [{ offset: 3, filter: Boolean }, 'offset: cannot be combined with filter'],
+  [{ total: 1 }, 'total: must be true or false'],
+  [{ total: true, filter: Boolean }, 'total: cannot be combined with filter'],
+  [{ orderBy: 'n' }, 'orderBy: expected an object'],
+  [{ orderBy: { n: -1 } }, "orderBy: 'n': expected 'asc' or 'desc'"],
+  [{ orderBy: { n: undefined } }, "orderBy: 'n': expected 'asc' or 'desc'"],
+  [{ orderBy: { 'a..b': 'asc' } }, 'orderBy: expected a path'],
+  [{ orderBy: { n: 'asc', 2: 'asc' } }, 'give a list'],
+  [{ orderBy: Array(9).fill({ n: 'asc' }) }, 'the limit is 8'],
+  [{ orderBy: { n: 'asc' }, offset: 999_999, limit: 2 }, 'the limit is 1000000'],
 ] as const)('a page refuses %j', async ([options, message]) => {
   for (const read of Object.values(ways)) await expect(read(options as never)).rejects.toMatchObject(refusal(message));
 });

@@ -88,6 +88,7 @@ export {
   needsQuotes,
   not,
   type Operator,
+  type OrderBy,
   oneOf,
   outsideClosures,
   type Page,

@@ -1,14 +1,10 @@
-// A page is the beginning of a scan, and its cursor is a place between two stored keys: of entries, or of the rows of an index.
-//
-//   cursor   base64url of a checksum (6 bytes), and the place without the prefix of its collection or index
-//
-// A place does not move when entries come and go, and serves both directions. The checksum covers the prefix too, and so tells a damaged or foreign
-// cursor. It is no signature. A forged cursor is harmless, since a place can only narrow the range of the call.
-import { createHash } from 'node:crypto';
+// A page is the beginning of a scan, and its cursor is a place between two stored keys: of entries, or of the rows of an index. The cursor
+// leaves out the prefix of its collection or index. A place does not move when entries come and go, and serves both directions.
 import { compareKeys, successorOf } from '@flotilla/region';
 import type { BytePair } from '@flotilla/txn-client';
-import { invalid, shown } from '../call-options.ts';
+import { checkedCount, invalid, shown } from '../call-options.ts';
 import type { StoredRange } from './collection-shape.ts';
+import { cursorOf, placeIn } from './cursor.ts';
 import type { Entry } from './entry.ts';
 
 /** Which page of a range is read. */
@@ -30,16 +26,16 @@ export interface Page<Value, Key = string> {
   readonly entries: Entry<Value, Key>[];
   /** Leads to the next page, and is safe in a URL. Absent after the last page. */
   readonly cursor?: string;
+  /** With the option `total`: the number of all entries that the range and `where` select. */
+  readonly total?: number;
 }
 
-/** The pair of an entry, with the key of the row that has led to it in an index. */
-export type PlacedPair = BytePair & { readonly rowKey?: Uint8Array };
+/** The pair of an entry, with the key of the row that has led to it in an index. In a sorted page it makes the cursor behind itself. */
+export type PlacedPair = BytePair & { readonly rowKey?: Uint8Array; readonly cursor?: () => string };
 
 /** The names of the options that a page has beyond those of a scan. */
 export const pageOptions = { cursor: true, filter: true, maxExamined: true } as const;
 
-const defaults = { limit: 100, maxExamined: 10_000 };
-const checksumBytes = 6;
 /** The place behind a transactional key of the greatest length. */
 const maxPlaceBytes = 8 * 1024 + 1;
 
@@ -47,7 +43,9 @@ const maxPlaceBytes = 8 * 1024 + 1;
 export class Pager<Value, Key> {
   /** The limit of the scan. One entry beyond the page tells whether there is another page. */
   readonly scanLimit: number;
-  readonly #limit: number;
+  /** The most pairs that `read` takes. */
+  readonly mostTaken: number;
+  readonly limit: number;
   readonly #isReverse: boolean;
   readonly #cursor: string;
   readonly #filter: PageOptions<Value, Key>['filter'];
@@ -56,18 +54,19 @@ export class Pager<Value, Key> {
   #prefix: Uint8Array = new Uint8Array(0);
 
   /** @throws {TransactionError} with code `invalidArgument`. */
-  constructor({ cursor, filter, limit, maxExamined, reverse }: PageOptions<Value, Key>) {
+  constructor({ cursor, filter, limit = 100, maxExamined = 10_000, reverse }: PageOptions<Value, Key>) {
     if (typeof (cursor ?? '') !== 'string') throw invalid(`cursor: must be a string, got ${shown(cursor)}`);
     if (filter !== undefined && typeof filter !== 'function')
       throw invalid(`filter: must be a function, got ${shown(filter)}`);
     if (reverse !== undefined && typeof reverse !== 'boolean')
       throw invalid(`reverse: must be true or false, got ${shown(reverse)}`);
-    this.#limit = checkedCount('limit', limit);
+    this.limit = checkedCount('limit', limit);
     this.#maxExamined = checkedCount('maxExamined', maxExamined);
     this.#isReverse = reverse === true;
     this.#cursor = cursor ?? '';
     this.#filter = filter;
-    this.scanLimit = filter === undefined ? this.#limit + 1 : Number.POSITIVE_INFINITY;
+    this.scanLimit = filter === undefined ? this.limit + 1 : Number.POSITIVE_INFINITY;
+    this.mostTaken = (filter === undefined ? this.limit : this.#maxExamined) + 1;
   }
 
   /**
@@ -78,10 +77,7 @@ export class Pager<Value, Key> {
   rest(prefix: Uint8Array, range: StoredRange): StoredRange {
     this.#prefix = prefix;
     if (this.#cursor === '') return range;
-    const tail = Buffer.from(this.#cursor.slice(0, 2 * maxPlaceBytes), 'base64url').subarray(checksumBytes);
-    const place = Buffer.concat([prefix, tail]);
-    if (place.length > maxPlaceBytes || cursorAt(prefix, place) !== this.#cursor)
-      throw invalid(`cursor: ${shown(this.#cursor)} is damaged, or comes from another collection or index`);
+    const place = Buffer.concat([prefix, placeIn(prefix, this.#cursor, maxPlaceBytes - prefix.length)]);
     if (this.#isReverse) return compareKeys(place, range.end) < 0 ? { ...range, end: place } : range;
     return compareKeys(place, range.start) > 0 ? { ...range, start: place } : range;
   }
@@ -94,32 +90,25 @@ export class Pager<Value, Key> {
     const filter = this.#filter;
     const entries: Entry<Value, Key>[] = [];
     let examined = 0;
-    /** The key of the last entry of a full page, or else of the last that was examined. */
-    let last = this.#prefix;
-    const unfinished = () => ({ entries, cursor: cursorAt(this.#prefix, this.#isReverse ? last : successorOf(last)) });
+    /** The last entry of a full page, or else the last that was examined. */
+    let last: PlacedPair | undefined;
+    const unfinished = () => ({ entries, cursor: this.#cursorBehind(last as PlacedPair) });
     for await (const pair of pairs) {
-      const isFull = entries.length === this.#limit;
+      const isFull = entries.length === this.limit;
       if (filter === undefined ? isFull : examined === this.#maxExamined) return unfinished();
       examined += 1;
       const entry = entryOf(pair);
       const isWanted = filter === undefined || Boolean(await filter(entry));
       if (isFull && isWanted) return unfinished();
       if (isFull) continue;
-      last = pair.rowKey ?? pair.key;
+      last = pair;
       if (isWanted) entries.push(entry);
     }
     return { entries };
   }
-}
 
-function cursorAt(prefix: Uint8Array, place: Uint8Array): string {
-  const checksum = createHash('sha256').update(`${prefix.length} `).update(place).digest().subarray(0, checksumBytes);
-  return Buffer.concat([checksum, place.subarray(prefix.length)]).toString('base64url');
-}
-
-function checkedCount(option: keyof typeof defaults, given: unknown): number {
-  if (given === undefined) return defaults[option];
-  if (given === Number.POSITIVE_INFINITY || (Number.isSafeInteger(given) && (given as number) > 0))
-    return given as number;
-  throw invalid(`${option}: must be a whole number of at least 1, got ${shown(given)}`);
+  #cursorBehind({ cursor, key, rowKey = key }: PlacedPair): string {
+    if (cursor !== undefined) return cursor();
+    return cursorOf(this.#prefix, (this.#isReverse ? rowKey : successorOf(rowKey)).subarray(this.#prefix.length));
+  }
 }

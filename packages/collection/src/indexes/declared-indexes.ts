@@ -3,6 +3,7 @@ import type { CollectionCallOptions, ReadOptions } from '../call-options.ts';
 import type { Entry } from '../entries/entry.ts';
 import type { Comparisons } from '../entries/key-range.ts';
 import type { Page, PageOptions } from '../entries/pager.ts';
+import type { ListedPage, ListingOptions } from '../rows/listing-calls.ts';
 import type { Widened } from '../rows/operators.ts';
 import type { AggregateCall, IndexedPart, WhereOption } from '../rows/where-calls.ts';
 import type { IndexInfo, IndexOptions, IndexProgress, NoClear } from './index-calls.ts';
@@ -128,10 +129,14 @@ export interface DeclaredLookups<Value, Key, Fields extends Parts, Options>
   ): AsyncGenerator<Key>;
   /** Some entries of a range in the order of the index, with the cursor that leads to the next ones. */
   page(): Promise<Page<Value, Key>>;
-  page<Same = Value>(
-    range: DeclaredRange<Fields, Key> & PageOptions<Value, Key> & WhereOption<Same> & Options,
+  page<Same = Value, Total extends boolean = boolean>(
+    range: DeclaredRange<Fields, Key> &
+      PageOptions<Value, Key> &
+      WhereOption<Same> &
+      ListingOptions<Same, Total> &
+      Options,
     options?: Options,
-  ): Promise<Page<Value, Key>>;
+  ): Promise<ListedPage<Value, Key, Total>>;
 }
 
 /** A declared index outside transactions and snapshots. */

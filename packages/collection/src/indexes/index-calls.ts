@@ -2,6 +2,7 @@ import type { CollectionCallOptions, ReadOptions } from '../call-options.ts';
 import type { Entry } from '../entries/entry.ts';
 import type { Comparisons } from '../entries/key-range.ts';
 import type { Page, PageOptions } from '../entries/pager.ts';
+import type { ListedPage, ListingOptions } from '../rows/listing-calls.ts';
 import type { AggregateCall, WhereOption } from '../rows/where-calls.ts';
 import type { ElementPath, IndexPart, IndexPath, IndexWhere } from './index-paths.ts';
 
@@ -139,10 +140,10 @@ export interface IndexQueries<Value, Key, Options> extends AggregateCall<Value, 
     range?: IndexValue | (IndexScan<Key> & WhereOption<Same> & Options),
     options?: Options,
   ): AsyncGenerator<Key>;
-  page<Same = Value>(
-    range?: IndexRange<Key> & PageOptions<Value, Key> & WhereOption<Same> & Options,
+  page<Same = Value, Total extends boolean = boolean>(
+    range?: IndexRange<Key> & PageOptions<Value, Key> & WhereOption<Same> & ListingOptions<Same, Total> & Options,
     options?: Options,
-  ): Promise<Page<Value, Key>>;
+  ): Promise<ListedPage<Value, Key, Total>>;
 }
 
 /** Looks entries up by an index, also in a transaction or a snapshot. Each call reads one snapshot. */

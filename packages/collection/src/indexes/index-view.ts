@@ -9,11 +9,13 @@ import { checkOptions, checkRange, invalid, type ReadOptions, shown, throwIfCanc
 import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
-import { type Page, type PageOptions, Pager, pageOptions } from '../entries/pager.ts';
+import { type Page, type PageOptions, Pager, type PlacedPair, pageOptions } from '../entries/pager.ts';
 import { partsIn } from '../entries/part-bounds.ts';
 import { preparedNow } from '../entries/prepared-items.ts';
 import { indexCalls } from '../observed-calls.ts';
+import type { Accumulation } from '../rows/accumulation.ts';
 import { Aggregation, aggregateOptions } from '../rows/aggregation.ts';
+import { isListing, Listing, listingOptions } from '../rows/listing.ts';
 import { aggregateKeys, selectedPairs } from '../rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from '../rows/where.ts';
 import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
@@ -55,6 +57,14 @@ interface RowReading {
   readonly selector?: Selector | undefined;
 }
 
+/** The rows that a call's bounds select in its snapshot. `fields` are the whole first fields that all of them have. */
+interface OpenRange {
+  readonly reader: PairReader;
+  readonly rows: IndexRows;
+  readonly range: RowRange;
+  readonly fields: readonly unknown[];
+}
+
 type CallArguments<Options> = readonly [given?: unknown, options?: Options | undefined];
 
 /** The entries of a page are in memory together. */
@@ -65,7 +75,7 @@ const countedPerPage = 1_024;
 const countOptions = { ...boundOptions, ...whereOption };
 const totalsOptions = { ...boundOptions, ...aggregateOptions };
 const scanOptions = { ...countOptions, limit: true, reverse: true };
-const pagedOptions = { ...scanOptions, ...pageOptions };
+const pagedOptions = { ...scanOptions, ...pageOptions, ...listingOptions };
 
 /** The results of `namesOf`. Its arguments are constants, and joining them takes microseconds. */
 const joinedNames = new WeakMap<object, WeakMap<object, object>>();
@@ -231,47 +241,60 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     return (await this.#aggregate('aggregate', args, totalsOptions)).result();
   }
 
-  /** A row that is certain stands for its entry, which the client then never sees. Other rows are checked against their entries. */
   #aggregate(call: string, args: CallArguments<Options>, known: object): Promise<Aggregation> {
     const given = givenIn(call, args);
     if (isRange(given)) checkRange(call, given, namesOf(known, this.#source.options));
     const aggregation = new Aggregation(this.#shape, isRange(given) ? given : {});
     const selector = this.#selectorIn(given);
-    return this.#admitRange(args, async () => {
-      const { fields, range, reader, rows } = await this.#open(call, given, known, args[1], (all) => ({
-        range: all,
-        pairs: countedPerPage,
-      }));
-      const { totals } = aggregation;
-      const selection = new RowSelection(rows, range, fields);
-      const reading = { reader, rows, selection, selector, shape: this.#shape };
-      const addDoubtful = async (doubtful: readonly FoundRow[]) => {
-        for (let from = 0; from < doubtful.length; from += maxPageRows) {
-          for (const pair of await entriesOfRows(reading, doubtful.slice(from, from + maxPageRows)))
-            aggregation.add(pair);
-        }
-      };
-      const needsRows =
-        !totals.isCount || !selection.trustsLastingRows || range.inspect || ownRowsOf(reader.ownWrites, rows);
-      for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
-        range.inspect?.(page);
-        const certain = page.filter((row) => selection.isCertain(row));
-        if (totals.isCount) totals.addCount(certain.length);
-        else
-          await aggregateKeys(
-            reader,
-            certain.map(({ value }) => rows.entryKeyOf(value)),
-            aggregation,
-          );
-        if (certain.length < page.length) await addDoubtful(page.filter((row) => !selection.isCertain(row)));
-        // The first page has come with the snapshot, and mostly is all. The stores count the rest.
-        const last = page[countedPerPage - 1];
-        if (needsRows || last === undefined || reader.countLasting === undefined) continue;
-        totals.addCount(await reader.countLasting({ ...range, start: successorOf(last.key) }, addDoubtful));
-        break;
+    return this.#admitRange(
+      args,
+      async () => {
+        const opened = await this.#open(call, given, known, args[1], (all) => ({
+          range: all,
+          pairs: countedPerPage,
+        }));
+        await aggregation.require(opened.reader);
+        await this.#addRange(opened, selector, aggregation);
+        return aggregation;
+      },
+      true,
+    );
+  }
+
+  /** A row that is certain stands for its entry, which the client then never sees. Other rows are checked against their entries. */
+  async #addRange(
+    { fields, range, reader, rows }: OpenRange,
+    selector: Selector | undefined,
+    accumulation: Accumulation,
+  ): Promise<void> {
+    const { totals } = accumulation;
+    const selection = new RowSelection(rows, range, fields);
+    const reading = { reader, rows, selection, selector, shape: this.#shape };
+    const addDoubtful = async (doubtful: readonly FoundRow[]) => {
+      for (let from = 0; from < doubtful.length; from += maxPageRows) {
+        for (const pair of await entriesOfRows(reading, doubtful.slice(from, from + maxPageRows)))
+          accumulation.add(pair);
       }
-      return aggregation;
-    });
+    };
+    const needsRows =
+      !totals.isCount || !selection.trustsLastingRows || range.inspect || ownRowsOf(reader.ownWrites, rows);
+    for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
+      range.inspect?.(page);
+      const certain = page.filter((row) => selection.isCertain(row));
+      if (totals.isCount) totals.addCount(certain.length);
+      else
+        await aggregateKeys(
+          reader,
+          certain.map(({ value }) => rows.entryKeyOf(value)),
+          accumulation,
+        );
+      if (certain.length < page.length) await addDoubtful(page.filter((row) => !selection.isCertain(row)));
+      // The first page has come with the snapshot, and mostly is all. The stores count the rest.
+      const last = page[countedPerPage - 1];
+      if (needsRows || last === undefined || reader.countLasting === undefined) continue;
+      totals.addCount(await reader.countLasting({ ...range, start: successorOf(last.key) }, addDoubtful));
+      break;
+    }
   }
 
   scan(
@@ -284,20 +307,64 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     return this.#walk('keys', args, ({ key }) => this.#shape.keyOf(key));
   }
 
+  /** The type of the result follows from `total`, and so is the caller's to name. */
+  page<Listed>(given?: IndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options): Promise<Listed>;
   async page(
     ...args: [given?: IndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options]
   ): Promise<Page<Value, Key>> {
     const given = givenIn('page', args);
     const pager = new Pager<Value, Key>(isRange(given) ? given : {});
+    const selector = this.#selectorIn(given);
+    const listing = isRange(given) && isListing(given) ? new Listing(this.#shape, given, pager) : undefined;
+    const pairs: AsyncGenerator<PlacedPair> = listing
+      ? this.#listedPairs(given, args[1], listing, selector)
+      : this.#pagePairs(given, args[1], pager, selector);
     // As in a scan, only the first step counts as admitted: the filter may wait for anything, also for other calls.
-    const pairs = admittedItems(this.#pagePairs(given, args[1], pager, this.#selectorIn(given)), (first) =>
-      this.#admitRange(args, first),
-    );
-    return pager.read(pairs, (pair) => this.#shape.entryOf(pair));
+    const admitted = admittedItems(pairs, (first) => this.#admitRange(args, first, listing !== undefined));
+    return (listing ?? pager).read(admitted, (pair) => this.#shape.entryOf(pair));
   }
 
   async clear(): Promise<number> {
     throw invalid('clear: works in transactions of its own; call it on collection.by(name)');
+  }
+
+  async *#listedPairs(
+    given: unknown,
+    options: Options | undefined,
+    listing: Listing<Value, Key>,
+    selector: Selector | undefined,
+  ): AsyncGenerator<PlacedPair> {
+    const opened = await this.#open('page', given, pagedOptions, options, (all) => ({
+      range: all,
+      pairs: countedPerPage,
+    }));
+    const { fields, range, reader, rows } = opened;
+    const runsOf = (rest: StoredRange, limit: number) =>
+      this.#entryRuns(reader, rows, range, fields, limit, selector, rest);
+    yield* listing.pairs({
+      reader,
+      prefix: rows.prefix,
+      range,
+      addTo: (totals) => this.#addRange({ ...opened, range: { ...range, isReverse: false } }, selector, totals),
+      async *pairs(rest, limit) {
+        for await (const run of runsOf(rest, limit)) yield* run;
+      },
+      places: (rest) => this.#givingRows(opened, rest, selector),
+    });
+  }
+
+  /** The rows of `rest` that give entries. Without a selector, the entry of a row that is certain is not read. */
+  async *#givingRows({ fields, range, reader, rows }: OpenRange, rest: StoredRange, selector: Selector | undefined) {
+    const selection = new RowSelection(rows, range, fields);
+    const reading = { reader, rows, selection, selector, shape: this.#shape };
+    for await (const page of this.#rowPages(reader, rows, rest, countedPerPage, countedPerPage)) {
+      if (selector === undefined && page.every((row) => selection.isCertain(row))) yield page;
+      else
+        for (let from = 0; from < page.length; from += maxPageRows)
+          yield (await entriesOfRows(reading, page.slice(from, from + maxPageRows))).map(({ rowKey }) => ({
+            key: rowKey,
+          }));
+    }
   }
 
   async *#pagePairs(
@@ -341,11 +408,19 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     return isRange(given) ? selectorOf(this.#shape, given) : undefined;
   }
 
-  #admitRange<Result>([given, options]: CallArguments<Options>, work: () => Promise<Result>): Promise<Result> {
+  #admitRange<Result>(
+    [given, options]: CallArguments<Options>,
+    work: () => Promise<Result>,
+    readsAll = false,
+  ): Promise<Result> {
     const { limit, maxStaleMs, signal, timeoutMs }: IndexScan<Key> & ReadOptions = isRange(given) ? given : {};
     // Each row leads to an entry.
     return (
-      this.#source.admit?.({ maxStaleMs, signal, timeoutMs, ...options }, 2 * weightOfRange(limit), work) ?? work()
+      this.#source.admit?.(
+        { maxStaleMs, signal, timeoutMs, ...options },
+        2 * weightOfRange(readsAll ? undefined : limit),
+        work,
+      ) ?? work()
     );
   }
 

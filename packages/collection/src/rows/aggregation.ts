@@ -1,20 +1,22 @@
 // From the options of `aggregate` to totals, and from those to its result.
 import { isPlainObject } from '@flotilla/runtime';
-import { withinRowLimits } from '@flotilla/txn-client';
+import type { PairReader } from '@flotilla/txn-client';
 import {
   asReadFromJson,
   type Field,
   type Grouping,
+  type GroupOrder,
   type GroupTotals,
   isFieldPath,
   maxTimeZoneLength,
   rowWorkLimits,
-  type StoredPair,
-  Totals,
 } from '@flotilla/txn-format';
-import { invalid, shown } from '../call-options.ts';
-import type { CollectionShape } from '../entries/collection-shape.ts';
+import { checkedCount, invalid, shown } from '../call-options.ts';
+import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import { checkPathLength } from '../path-length.ts';
+import { Accumulation } from './accumulation.ts';
+import { groupOrderIn } from './order-by.ts';
+import { aggregateRange } from './selected-reads.ts';
 import { conditionIn, type ValueShape, whereOption } from './where.ts';
 
 type TotalName = (typeof totalNames)[number];
@@ -24,23 +26,34 @@ type Shape = ValueShape & Pick<CollectionShape<unknown, unknown>, 'keyKind'>;
 const totalNames = ['sum', 'min', 'max'] as const;
 
 /** The names of the options that `aggregate` has beyond the bounds. */
-export const aggregateOptions = { ...whereOption, sum: true, min: true, max: true, groupBy: true } as const;
+export const aggregateOptions = {
+  ...whereOption,
+  sum: true,
+  min: true,
+  max: true,
+  groupBy: true,
+  orderBy: true,
+  limit: true,
+} as const;
 
 /** One call of `aggregate` or `count`. */
-export class Aggregation {
-  readonly totals: Totals;
-  /** Whether stores can do the work. They cannot read the values of a program's own codec. */
-  readonly isForStores: boolean;
-  readonly #shape: Shape;
+export class Aggregation extends Accumulation {
+  /** Whether the call has `orderBy` or `limit`, which need the feature `orderedScans`. */
+  readonly #isOrdered: boolean;
+  readonly #hasJsonValues: boolean;
+  readonly #order: readonly GroupOrder[];
+  readonly #limit: number | undefined;
   /** The options that were given, and whether each was a list. */
-  readonly #isList = new Map<keyof Asked, boolean>();
+  readonly #isList: ReadonlyMap<keyof Asked, boolean>;
 
   /** @throws {TransactionError} with code `invalidArgument`. */
   constructor(shape: Shape, asked: object) {
+    const { limit, orderBy } = asked as { readonly limit?: unknown; readonly orderBy?: unknown };
+    const isList = new Map<keyof Asked, boolean>();
     const listOf = <Item>(name: keyof Asked, itemOf: (given: unknown, name: string) => Item): Item[] => {
       const given = (asked as Asked)[name];
       if (given === undefined) return [];
-      this.#isList.set(name, Array.isArray(given));
+      isList.set(name, Array.isArray(given));
       const items: readonly unknown[] = Array.isArray(given) ? given : [given];
       if (items.length > 0 && items.length <= rowWorkLimits.paths) return Array.from(items, (one) => itemOf(one, name));
       throw invalid(`${name}: a list has 1 to ${rowWorkLimits.paths} items, got ${shown(given)}`);
@@ -50,25 +63,34 @@ export class Aggregation {
       min: listOf('min', pathIn),
       max: listOf('max', pathIn),
       groupBy: listOf('groupBy', (given) => groupingIn(shape, given)),
+      maxGroups: limit === undefined ? rowWorkLimits.groups : rowWorkLimits.limitedGroups,
     };
-    this.totals = withinRowLimits(() => new Totals(spec, conditionIn(shape, asked)));
-    this.isForStores = !shape.hasOwnCodec || !this.totals.needsValues;
-    this.#shape = shape;
+    super(shape, spec, conditionIn(shape, asked));
+    this.#isOrdered = limit !== undefined || orderBy !== undefined;
+    if (this.#isOrdered && spec.groupBy.length === 0)
+      throw invalid(`${limit === undefined ? 'orderBy' : 'limit'}: applies to groups, and so needs groupBy`);
+    this.#order = groupOrderIn(orderBy, spec);
+    this.#limit = limit === undefined ? undefined : checkedCount('limit', limit);
+    this.#isList = isList;
+    this.#hasJsonValues = shape.hasJsonValues;
   }
 
-  /** Adds an entry that the client has, if it meets the condition. */
-  add({ key, value }: StoredPair): void {
-    withinRowLimits(() => {
-      if (this.isForStores) this.totals.add(key, value);
-      else this.totals.addDecoded(key, this.#shape.decode(key, value));
-    });
+  /** `undefined` if the cluster is known to have what the call needs. @throws {TransactionError} with code `unsupported`. */
+  require(reader: PairReader): Promise<void> | undefined {
+    return this.#isOrdered ? reader.require?.('orderedScans') : undefined;
+  }
+
+  /** Adds the entries of a range. */
+  addRange(reader: PairReader, range: StoredRange): Promise<void> {
+    const add = () => aggregateRange(reader, range, this);
+    return this.require(reader)?.then(add) ?? add();
   }
 
   /** What `aggregate` resolves with. Its type follows from the options, and so is the caller's to name. */
   result<Result>(): Result {
     const groups = this.totals
-      .groups()
-      .map((group) => this.#resultOf(this.#shape.hasJsonValues ? withJsonNumbers(group) : group));
+      .groups(this.#order, this.#limit)
+      .map((group) => this.#resultOf(this.#hasJsonValues ? withJsonNumbers(group) : group));
     return (this.#isList.has('groupBy') ? groups : groups[0]) as Result;
   }
 

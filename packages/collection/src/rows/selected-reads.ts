@@ -1,7 +1,7 @@
 // The scans and totals of a range of entries, in a snapshot or a transaction. What stores cannot do is done here.
 import type { BytePair, ByteRange, PairReader } from '@flotilla/txn-client';
 import type { StoredRange } from '../entries/collection-shape.ts';
-import type { Aggregation } from './aggregation.ts';
+import type { Accumulation } from './accumulation.ts';
 import type { Selector } from './where.ts';
 
 /** The first `limit` selected pairs of a range, in runs as those of `PairReader.scanRuns`. */
@@ -33,22 +33,26 @@ async function* runsSelectedHere(reader: PairReader, range: ByteRange, selector:
   }
 }
 
-/** Adds the entries of a range to an aggregation. */
-export async function aggregateRange(reader: PairReader, range: StoredRange, aggregation: Aggregation): Promise<void> {
-  if (aggregation.isForStores && reader.addRange !== undefined) return reader.addRange(range, aggregation.totals);
+/** Adds the entries of a range to some totals. */
+export async function aggregateRange(
+  reader: PairReader,
+  range: StoredRange,
+  accumulation: Accumulation,
+): Promise<void> {
+  if (accumulation.isForStores && reader.addRange !== undefined) return reader.addRange(range, accumulation.totals);
   for await (const run of reader.scanRuns(range, Number.POSITIVE_INFINITY))
-    for (const pair of run) aggregation.add(pair);
+    for (const pair of run) accumulation.add(pair);
 }
 
-/** Adds the entries with these stored keys to an aggregation. All of them exist. */
+/** Adds the entries with these stored keys to some totals. All of them exist. */
 export async function aggregateKeys(
   reader: PairReader,
   keys: readonly Uint8Array[],
-  aggregation: Aggregation,
+  accumulation: Accumulation,
 ): Promise<void> {
-  if (!aggregation.totals.needsValues) for (const key of keys) aggregation.add({ key, value: noValue });
-  else if (aggregation.isForStores && reader.addKeys !== undefined) await reader.addKeys(keys, aggregation.totals);
-  else for (const pair of await reader.readPairs(keys)) if (pair !== undefined) aggregation.add(pair);
+  if (!accumulation.totals.needsValues) for (const key of keys) accumulation.add({ key, value: noValue });
+  else if (accumulation.isForStores && reader.addKeys !== undefined) await reader.addKeys(keys, accumulation.totals);
+  else for (const pair of await reader.readPairs(keys)) if (pair !== undefined) accumulation.add(pair);
 }
 
 /** The pairs of these stored keys in their order, with `undefined` for those that are absent or not selected. */

@@ -118,7 +118,25 @@ type PathTo<Value, Wanted, IsEach = false, Path = PathsOf<Shown<Value>> | ''> = 
     : Path
   : never;
 
-type OneOrMore<Item> = Item | readonly Item[];
+/** An item, or a list of such. */
+export type OneOrMore<Item> = Item | readonly Item[];
+
+/** From the lowest value, or from the highest. */
+export type Direction = 'asc' | 'desc';
+
+/** A total that was not asked for has no direction, and a list of paths has one for each. */
+type DirectionOf<Paths> = Paths extends readonly (infer Path extends string)[]
+  ? { readonly [One in Path]?: Direction }
+  : Direction;
+
+/** What groups are sorted by, in the order in which it counts. */
+type GroupOrderBy<Sum, Min, Max> = OneOrMore<{
+  readonly count?: Direction;
+  readonly sum?: DirectionOf<Sum>;
+  readonly min?: DirectionOf<Min>;
+  readonly max?: DirectionOf<Max>;
+  readonly group?: Direction;
+}>;
 
 /** A part of a tuple key, counted from 0. */
 interface KeyPart {
@@ -174,8 +192,12 @@ export interface TotalsOptions<Sum, Min, Max, By> {
   readonly min?: Min;
   /** The highest field; `null` if no entry has one. */
   readonly max?: Max;
-  /** Gives a list of up to 10,000 groups, in the order of `group`. */
+  /** Gives a list of groups, in the order of `group`. Without a `limit` there may be up to 10,000. */
   readonly groupBy?: By;
+  /** Sorts the groups by `count` or by a total, as `{ sum: 'desc' }` does, and then by `group`. */
+  readonly orderBy?: NoInfer<GroupOrderBy<Sum, Min, Max>> | undefined;
+  /** Gives only the first groups, of up to two million. */
+  readonly limit?: number | undefined;
 }
 
 /** What `sum` takes. */

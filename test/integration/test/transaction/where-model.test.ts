@@ -1,4 +1,4 @@
-// `where` and `aggregate` against plain functions over a Map, across regions, with expiry and with a transaction's own writes.
+// `where`, `aggregate` and sorted pages against plain functions over a Map, across regions, with expiry and with a transaction's own writes.
 import type { StoreChannels } from '@flotilla/client';
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
@@ -15,6 +15,7 @@ import {
   lt,
   lte,
   not,
+  type OrderBy,
   oneOf,
   startsWith,
   type Where,
@@ -78,7 +79,7 @@ function totalsOf(items: readonly Item[]) {
 }
 
 /** Draws a range and a condition, and compares every call with the model. */
-async function compare(random: Random, view: CollectionView<Item>, model: Model): Promise<void> {
+async function compare(random: Random, view: CollectionView<Item>, model: Model, hasOrders: boolean): Promise<void> {
   const [where, isWanted] = drawWhere(random);
   const all = [...model].sort(([left], [right]) => (left < right ? -1 : 1));
   const [start, owner, tag] = [keyOf(random.integer(0, 60)), random.integer(0, 3), pick(random, names)];
@@ -127,6 +128,58 @@ async function compare(random: Random, view: CollectionView<Item>, model: Model)
     ...totalsOf(items.filter(({ name = null }) => name === group)),
   }));
   expect(await target.aggregate({ ...asked, groupBy: 'name' })).toEqual(groups.filter(({ count }) => count > 0));
+  if (!hasOrders) {
+    for (const option of [{ orderBy: { n: 'asc' } }, { offset: 1 }, { total: true }] as const)
+      await expect(target.page({ ...range, ...option })).rejects.toMatchObject({ code: 'unsupported' });
+    await expect(target.aggregate({ ...range, groupBy: 'n', limit: 1 })).rejects.toMatchObject({ code: 'unsupported' });
+    return;
+  }
+
+  const [total, sign] = [pick(random, ['count', 'sum', 'min', 'max'] as const), pick(random, [1, -1])];
+  const best = groups.filter(({ count }) => count > 0).sort((a, b) => sign * order(a[total], b[total]));
+  const orderBy = { [total]: sign > 0 ? 'asc' : 'desc' };
+  expect(await target.aggregate({ ...asked, groupBy: 'name', orderBy, limit: 3 })).toEqual(best.slice(0, 3));
+  await comparePages(random, target, { ...range, reverse }, ordered);
+  for (const [sortedBy, byFields] of [pick(random, orders), pick(random, orders)]) {
+    const sorted = wanted.toSorted(([one, a], [other, b]) => byFields(a, b) || order(one, other));
+    await comparePages(random, target, { ...range, reverse, orderBy: sortedBy }, reverse ? sorted.reverse() : sorted);
+  }
+}
+
+type Sorted = string | number | null | undefined;
+
+/** What is missing comes first. */
+function order(left: Sorted, right: Sorted): number {
+  if (left === undefined || left === null || right === undefined || right === null)
+    return Number((left ?? null) !== null) - Number((right ?? null) !== null);
+  return left < right ? -1 : Number(left > right);
+}
+
+const orders: (readonly [OrderBy<Item>, (a: Item, b: Item) => number])[] = [
+  [{ n: 'desc' }, (a, b) => b.n - a.n],
+  [{ owner: 'asc' }, (a, b) => a.owner - b.owner],
+  [{ name: 'asc', n: 'desc' }, (a, b) => order(a.name, b.name) || b.n - a.n],
+  [[{ owner: 'desc' }, { name: 'desc' }], (a, b) => b.owner - a.owner || order(b.name, a.name)],
+];
+
+/** Begins at an offset, and goes on by the cursor. */
+async function comparePages(
+  random: Random,
+  view: CollectionView<Item>,
+  range: object,
+  wanted: readonly [string, Item][],
+) {
+  const limit = 1 + Math.floor(wanted.length / random.integer(1, 5));
+  let at = pick(random, [0, 1, random.integer(0, wanted.length + 1), wanted.length, wanted.length + 3]);
+  for (let place: object = { offset: at }; ; at += limit) {
+    const { cursor, entries, total } = await view.page({ ...range, ...place, limit, total: true });
+    expect(entries.map(({ key, value }) => [key, value])).toEqual(wanted.slice(at, at + limit));
+    expect([total, cursor !== undefined]).toEqual([wanted.length, at + limit < wanted.length]);
+    if (cursor === undefined) return;
+    const offset = random.integer(0, 2);
+    place = { cursor, offset };
+    at += offset;
+  }
 }
 
 /** Listens to what a client and its stores tell each other. */
@@ -197,7 +250,7 @@ test.each([
     const run = async () => {
       expect(await items.by('owner').count()).toBe(model.size);
       for (let round = 0; round < rounds; round += 1) {
-        await compare(random, items as unknown as CollectionView<Item>, model);
+        await compare(random, items as unknown as CollectionView<Item>, model, version >= 9);
         const [snapshot, before] = [await db.snapshot(), new Map(model)];
         const tx = await db.begin();
         // Totals take few own writes and many in different ways.
@@ -210,10 +263,10 @@ test.each([
             if (deletes) model.delete(key);
             else model.set(key, item);
           }
-          await compare(random, tx.in(items), model);
+          await compare(random, tx.in(items), model, version >= 9);
         }
         await tx.commit();
-        await compare(random, snapshot.in(items), before);
+        await compare(random, snapshot.in(items), before, version >= 9);
       }
     };
     await cluster.run(run());
@@ -242,6 +295,12 @@ test('only the matching entries or the totals leave a store, and a count by an i
             .match(/secret \d+/g)
             ?.sort(),
         ).toEqual(['secret 1300', 'secret 3', 'secret 30']);
+        const sorted = await target.page({ orderBy: { n: 'desc' }, offset: 20, limit: 2, total: true });
+        expect(sorted.entries.map(({ value }) => value.n)).toEqual([1_479, 1_478]);
+        const answered = traffic.take();
+        // One entry beyond the page tells that there is another page.
+        expect(answered.match(/secret \d+/g)).toHaveLength(3);
+        if (target === view) expect(answered.match(/k\d{4}/g)?.length).toBeLessThan(150);
         expect(await target.aggregate({ where, sum: 'n' })).toEqual({ count: 3, sum: 1_333 });
         expect(await target.count({ where })).toBe(3);
         expect(await target.count()).toBeGreaterThanOrEqual(1_499);
@@ -261,6 +320,11 @@ const reads: Record<string, (view: CollectionView<Item>) => Promise<unknown>> = 
   scan: (view) => view.scan({ where }).next(),
   count: (view) => view.count({ where }),
   aggregate: (view) => view.aggregate({ max: 'n' }),
+  'a sorted page': (view) => view.page({ orderBy: { n: 'desc' }, limit: 1 }),
+  'the total of a page': (view) => view.page({ limit: 1, total: true }),
+  'an offset': (view) => view.page({ where, offset: 1 }),
+  'the best groups': (view) => view.aggregate({ groupBy: 'n', orderBy: { count: 'desc' }, limit: 1 }),
+  'a sorted page by an index': (view) => view.by('owner').page({ orderBy: { n: 'desc' }, limit: 1 }),
   'a page by an index': (view) => view.by('owner').page({ where }),
   'totals by an index': (view) => view.by('owner').aggregate({ where, sum: 'n' }),
 };
