@@ -1,11 +1,12 @@
-// A pushdown scan has a leader select or add up the pairs that it reads. Where a snapshot is read at nearby replicas,
-// the caller reads all pairs and selects them itself, with the same `PushdownSelection`.
+// A pushdown scan has a leader select or add up the pairs that it reads. Where a snapshot is read at nearby replicas, or a node still
+// compares by the rules of release 0.8, the caller reads all pairs and selects them itself, with the same `PushdownSelection`.
 import { weightOf, weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion, isReservedRange } from '@flotilla/region';
 import {
   encodeCondition,
   encodeTotalsSpec,
+  isUnknownWork,
   maxBatchGets,
   type PushdownSelection,
   RowWorkError,
@@ -16,6 +17,7 @@ import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import type { PageSource, ScanAnswer, ScanPage } from './range-scan.ts';
 import { type PlacedKey, routable } from './region-requests.ts';
+import { hasFeature } from './required-feature.ts';
 import { eachBatch } from './side-by-side.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -36,6 +38,8 @@ const noBytes = new Uint8Array(0);
 export class PushdownScans {
   readonly #deps: ClientDependencies;
   readonly #orders = new WeakMap<PushdownSelection, Order>();
+  /** Whether the scheduler has said that the cluster lacks the present rules of comparison. It is asked once for a snapshot. */
+  #lacksComparisons = false;
 
   constructor(deps: ClientDependencies) {
     this.#deps = deps;
@@ -49,7 +53,7 @@ export class PushdownScans {
     selection: PushdownSelection | undefined,
     time: CallTime,
   ): Promise<ScanAnswer | undefined> {
-    if (!isReservedRange(scan.startKey, scan.endKey) || !this.#areOffered) return undefined;
+    if (!isReservedRange(scan.startKey, scan.endKey) || !(await this.#isOffered(selection, time))) return undefined;
     const fields = { ...scan, ...this.#orderOf(selection), isLong, wantsMiddle };
     return this.#ask(clusterKey, (context) => ({ ...fields, context }), weightOfRange(undefined), time);
   }
@@ -62,7 +66,7 @@ export class PushdownScans {
     source: KeySource,
   ): Promise<readonly Uint8Array[]> {
     const time = timeOfPart();
-    if (keys.length === 0 || !this.#areOffered) return keys;
+    if (keys.length === 0 || !(await this.#isOffered(selection, time))) return keys;
     // In their order, a store's last key tells which keys it has read.
     const placed = keys.map((key) => routable({ key })).sort((left, right) => compareKeys(left.key, right.key));
     const batches = await this.#deps.requests.batchByRegion(placed, ({ key }) => key.length, time, maxBatchGets);
@@ -109,8 +113,16 @@ export class PushdownScans {
     }
   }
 
-  get #areOffered(): boolean {
-    return !this.#deps.requests.hasDetour;
+  #isOffered(selection: PushdownSelection | undefined, time: CallTime): boolean | Promise<boolean> {
+    const { clusterVersion, requests } = this.#deps;
+    if (requests.hasDetour) return false;
+    const compares = selection !== undefined && (selection.needsValues || selection.totals?.needsKeys === true);
+    if (!compares || clusterVersion.allows('comparisons')) return true;
+    if (this.#lacksComparisons) return false;
+    return hasFeature(clusterVersion, 'comparisons', time).then((isAllowed) => {
+      this.#lacksComparisons = !isAllowed;
+      return isAllowed;
+    });
   }
 
   async #ask(clusterKey: Uint8Array, build: Build, weight: number, time: CallTime): Promise<ScanAnswer> {
@@ -127,6 +139,7 @@ export class PushdownScans {
       weight,
     );
     const { errors, examined, middleKey, refusal, resumeKey, totals } = response;
+    if (isUnknownWork(refusal)) throw refusalOfEarlierStore(this.#deps);
     if (refusal !== '') throw new TransactionError('invalidArgument', refusal);
     const pairs =
       errors.length > 0 ? errors.map((error) => kvrpcpb.KvPair.create({ error })) : unpackPairs(response.packedPairs);
@@ -164,6 +177,17 @@ export function selectedOf(
 export function selectHere(pairs: readonly (BytePair | undefined)[], selection: PushdownSelection): BytePair[] {
   return withinRowLimits(() =>
     pairs.filter((pair): pair is BytePair => pair !== undefined && selection.takes(pair.key, pair.value)),
+  );
+}
+
+/** The error for a store that has gone back to release 0.8. The client's next call asks for the cluster version again. */
+export function refusalOfEarlierStore({
+  clusterVersion,
+}: Pick<ClientDependencies, 'clusterVersion'>): TransactionError {
+  clusterVersion.forget();
+  return new TransactionError(
+    'unsupported',
+    'a node has gone back to a release that compares by other rules; repeat the call',
   );
 }
 

@@ -28,6 +28,15 @@ test('a stored value that is neither JSON nor structured meets no condition', ()
   ]);
 });
 
+test('a store takes the bare work of release 0.8, and a store of that release finds nothing that it knows in ours', () => {
+  const [condition, spec] = [is('a', 1), { sum: ['a'], min: [], max: [], groupBy: [] }];
+  expect(decodeCondition(bytesOf({ op: 'oneOf', path: 'a', fields: [['number', '1']] }))).toEqual(condition);
+  expect(decodeTotalsSpec(bytesOf(spec))).toEqual(spec);
+  const namesIn = (bytes: Uint8Array) => Object.keys(JSON.parse(Buffer.from(bytes).toString()));
+  expect([encodeCondition(condition), encodeTotalsSpec(spec)].flatMap(namesIn)).toEqual(['comparisons', 'comparisons']);
+  expect(namesIn(encodeTotalsSpec(countOnly))).toContain('sum');
+});
+
 test('a store refuses conditions and specifications that are malformed or too large', () => {
   const deep = Array.from({ length: 16 }).reduce<unknown>((of) => ({ op: 'not', of }), is('a'));
   expect(() => decodeCondition(bytesOf(deep))).toThrow('more than 16 levels');

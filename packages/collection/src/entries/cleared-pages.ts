@@ -7,12 +7,13 @@ import {
   byTransaction,
   type CallTime,
   type ClientDependencies,
+  refusalOfEarlierStore,
   reservationIn,
   TransactionError,
   yieldTo,
   yieldToReservation,
 } from '@flotilla/txn-client';
-import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
+import { clusterKeyOf, isUnknownWork, userKeyOf } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import { keyBehind } from './entry-ranges.ts';
 import { withinTime } from './timed-call.ts';
@@ -88,6 +89,7 @@ async function clearPage(
     const answer = await asked.catch(async (cause: unknown) => {
       const reserved = reservationIn(cause);
       if (reserved !== undefined) overrules = await yieldToReservation(reserved, deps, time);
+      else if (cause instanceof TransactionError && isUnknownWork(cause.message)) throw refusalOfEarlierStore(deps);
       else if (!(await order.learnFrom?.(cause, time))) throw cause;
     });
     if (answer === undefined) continue;

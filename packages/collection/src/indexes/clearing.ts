@@ -4,10 +4,17 @@
 // | ------------------------------------------------------------- | ---------------------------------------------------- |
 // | behind a write fence, which only a commit checks              | transactions, which also find the entries            |
 // | `where` on the values of a program's own codec                | the same                                             |
+// | `where`, while a node compares by the rules of release 0.8    | the same                                             |
 // | no index, or the region of the entry holds its rows           | the leader, a page for each command                  |
 // | otherwise                                                     | a transaction for each page that a leader has found  |
 import { successorOf } from '@flotilla/region';
-import { type BytePair, type ClientTransaction, type SnapshotReader, TransactionError } from '@flotilla/txn-client';
+import {
+  type BytePair,
+  type ClientTransaction,
+  hasFeature,
+  type SnapshotReader,
+  TransactionError,
+} from '@flotilla/txn-client';
 import { type Condition, encodeCondition } from '@flotilla/txn-format';
 import { type CollectionCallOptions, shown } from '../call-options.ts';
 import { type ClearOrder, clearedPages } from '../entries/cleared-pages.ts';
@@ -137,6 +144,7 @@ export class Clearing {
     const condition = this.#where?.condition;
     if (this.#where !== undefined && condition === undefined) return false;
     if (writeFencesOf(deps).length > 0) return false;
+    if (condition !== undefined && !(await this.#mayLeadersCompare())) return false;
     const order: ClearOrder = {
       ...target,
       version: this.#reader.version,
@@ -150,6 +158,11 @@ export class Clearing {
       await this.#byTransactions(left, goes);
     }
     return true;
+  }
+
+  #mayLeadersCompare(): Promise<boolean> {
+    const deps = this.#deps;
+    return withinTime(deps, this.#limits, (time) => hasFeature(deps.clusterVersion, 'comparisons', time));
   }
 
   /** A writer that changes an entry of a piece makes the piece run again. */

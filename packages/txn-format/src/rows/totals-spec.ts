@@ -1,7 +1,7 @@
 // Which totals a caller wants, as data. It travels as the JSON of these objects.
 import { also, count, list, oneOf, optional, type RecordRule, record, text } from '../record-rules.ts';
 import { type Ordering, orderingAsJson, orderingRule } from './best-rows.ts';
-import { decodedJson, encodedJson, pathRule, rowWorkLimits } from './row-work.ts';
+import { decodedJson, encodedJson, marked, pathRule, rowWorkLimits, unmarked } from './row-work.ts';
 
 /** Where a group's value comes from: a path of the entry's value, or a position in its tuple key. */
 export type GroupSource = string | number;
@@ -17,7 +17,7 @@ export interface TotalsSpec {
   readonly min: readonly string[];
   readonly max: readonly string[];
   readonly groupBy: readonly Grouping[];
-  /** Asks for the first entries in an order too. A store of release 0.8 ignores this, and its answer is refused. */
+  /** Asks for the first entries in an order too. */
   readonly best?: Ordering | undefined;
   /** The most groups that the caller takes. Only a client of release 0.8 leaves this out. */
   readonly maxGroups?: number | undefined;
@@ -51,14 +51,13 @@ const specRule = record<TotalsSpec>({
 
 /** The bytes of a specification that keeps the limits. */
 export function encodeTotalsSpec(spec: TotalsSpec): Uint8Array {
-  return encodedJson(
-    spec.best ? 'cursor' : 'aggregate',
-    { ...spec, best: spec.best && orderingAsJson(spec.best) },
-    maxSpecBytes,
-  );
+  const json = { ...spec, best: spec.best && orderingAsJson(spec.best) };
+  const isCount =
+    spec.best === undefined && [spec.sum, spec.min, spec.max, spec.groupBy].every(({ length }) => length === 0);
+  return encodedJson(spec.best ? 'cursor' : 'aggregate', isCount ? json : marked(json), maxSpecBytes);
 }
 
 /** @throws {RowWorkError} for what is malformed or breaks a limit. */
 export function decodeTotalsSpec(bytes: Uint8Array): TotalsSpec {
-  return decodedJson('aggregate', bytes, maxSpecBytes, specRule);
+  return decodedJson('aggregate', bytes, maxSpecBytes, (json) => specRule(unmarked(json)));
 }

@@ -315,6 +315,29 @@ test('only the matching entries or the totals leave a store, and a count by an i
   await cluster.run(run());
 });
 
+test('while a node is of release 0.8, no store is asked to compare, and the results are the same', async () => {
+  await using cluster = await TestCluster.start(1);
+  const stores = cluster.scheduler.getAllStores().map((store) => ({ ...store, binaryVersion: 8, readyVersion: 8 }));
+  Object.assign(cluster.scheduler, { getAllStores: () => stores });
+  const traffic = new Traffic();
+  const { items } = await filled(cluster, createSeededRandom(1), 0, traffic);
+  const tags = ['a', 'b'];
+  const run = async () => {
+    for (const n of [1, 30, 50]) await items.put(keyOf(n), { owner: n % 2, n, tags: n === 30 ? [] : tags });
+    traffic.asked = '';
+    const where = { tags: 'a' };
+    for (const target of [items, items.by('owner') as unknown as typeof items]) {
+      expect(await target.count({ where })).toBe(2);
+      expect((await target.page({ where })).entries).toHaveLength(2);
+      expect(await target.aggregate({ sum: 'n', max: 'tags' })).toEqual({ count: 3, sum: 81, max: 'b' });
+    }
+    expect(await items.by('owner').clear({ equals: 1, where })).toBe(1);
+    expect(await items.clear({ where })).toBe(1);
+    expect(traffic.asked).not.toMatch(/"op"|"sum":\["/);
+  };
+  await cluster.run(run());
+});
+
 const where = { n: 99 };
 const reads: Record<string, (view: CollectionView<Item>) => Promise<unknown>> = {
   scan: (view) => view.scan({ where }).next(),
