@@ -119,15 +119,15 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
   const http = await serve('cannot serve HTTP', () => serveHttp(host, metrics, { access, config, members, runtime }));
   opened.push(http);
   const listen = formatListenAddress(grpc.address);
-  const way = { address: config.advertise ?? listen, endpoints, members, runtime, signal };
-  clusterAddresses.own = way.address;
+  const contact = { address: config.advertise ?? listen, endpoints, members, runtime, signal };
+  clusterAddresses.own = contact.address;
   if (damage !== undefined) {
     const onWait = createWaitNotice(
       'the scheduler keeps its damaged database until the others can do without it',
       runtime,
     );
     const { clusterId } = members.record;
-    await inDirectory(() => renewMember({ ...way, path: dataDir, damage, clusterId, onWait }));
+    await inDirectory(() => renewMember({ ...contact, path: dataDir, damage, clusterId, onWait }));
   }
   const engine = await inDirectory(async () => {
     await resumeMemberRenewal(dataDir, members);
@@ -135,8 +135,8 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
   });
   database.engine = engine;
   await record.begin();
-  opened.push(surveyOthers(host, way));
-  const member = await inDirectory(() => openMember(host, { ...way, engine, config }));
+  opened.push(surveyOthers(host, contact));
+  const member = await inDirectory(() => openMember(host, { ...contact, engine, config }));
   opened.push({ close: members.follow(host) });
   opened.push(relayToStores(member, clusterAddresses, runtime));
   if (runtime.certificates !== undefined) opened.push(followUsers(member, access, runtime));

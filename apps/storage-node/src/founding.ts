@@ -47,9 +47,9 @@ export class Founding {
   }
 
   /** Notes that the empty node founds a cluster, or joins one through the given addresses. */
-  async begin(way: 'found' | readonly string[]): Promise<void> {
+  async begin(choice: 'found' | readonly string[]): Promise<void> {
     const { config, directory, host, runtime, signal } = this.#parts;
-    const clusters = way === 'found' ? [] : await clustersAt(way, runtime, signal);
+    const clusters = choice === 'found' ? [] : await clustersAt(choice, runtime, signal);
     const told = clusters.flatMap((cluster) => cluster?.foundingNodes ?? []);
     const named = told.length > 0 ? Math.min(...told) : new Set(addressList(config.join)).size;
     const nodes = named < leastNodes ? 0 : named;

@@ -145,10 +145,10 @@ async function chooseLink(isMember: boolean, options: SurveyedOptions): Promise<
   const { clusterId } = directory.identity;
   if (isMember || (endpoints.length === 0 && clusterId === undefined)) return runMember(endpoints, options);
   if (clusterId === undefined && members.record.addresses.length === 0) {
-    const way = await survey.chooseWay(signal);
-    await options.founding?.begin(way);
-    if (way === 'found') return runMember(endpoints, options);
-    endpoints = [...way, ...endpoints];
+    const choice = await survey.chooseCluster(signal);
+    await options.founding?.begin(choice);
+    if (choice === 'found') return runMember(endpoints, options);
+    endpoints = [...choice, ...endpoints];
   }
   const { isIndispensable, memberId } = members.record;
   // With --join a person may have moved a sole member into a process of its own.

@@ -27,7 +27,7 @@ function network() {
     });
     surveys.set(address, survey);
     const keep = (way: unknown) => Object.assign(heard, { way });
-    const choose = () => void survey.chooseWay(new AbortController().signal).then(keep, keep);
+    const choose = () => void survey.chooseCluster(new AbortController().signal).then(keep, keep);
     return { choose, heard, logger, runtime, survey };
   }
   return { add, delaysMs, surveys, world };

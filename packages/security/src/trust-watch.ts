@@ -126,14 +126,18 @@ function chainOf(socket: TLSSocket): DetailedPeerCertificate[] {
 /** A peer may send any certificate along, so the way to the root follows signatures. */
 function peerOf(chain: readonly DetailedPeerCertificate[], trusted: readonly X509Certificate[]): Peer {
   const shown = chain.map(({ raw }) => new X509Certificate(raw));
-  const way: X509Certificate[] = [];
-  for (let link = shown[0]; link !== undefined && !way.includes(link); link = issuerOf(link, [...trusted, ...shown])) {
-    way.push(link);
+  const pathToRoot: X509Certificate[] = [];
+  for (
+    let link = shown[0];
+    link !== undefined && !pathToRoot.includes(link);
+    link = issuerOf(link, [...trusted, ...shown])
+  ) {
+    pathToRoot.push(link);
   }
   return {
     certificate: shown[0] as X509Certificate,
-    authorities: trusted.filter((authority) => way.some(({ raw }) => raw.equals(authority.raw))),
-    validUntilMs: Math.min(...way.map(endOf)),
+    authorities: trusted.filter((authority) => pathToRoot.some(({ raw }) => raw.equals(authority.raw))),
+    validUntilMs: Math.min(...pathToRoot.map(endOf)),
     sockets: new Set(),
   };
 }

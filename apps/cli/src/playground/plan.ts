@@ -55,9 +55,9 @@ export function planPlayground(options: PlaygroundOptions, hasSchedulerData = fa
   const { basePort, dataDir } = options;
   const address = `127.0.0.1:${basePort}`;
   const logs = ['--log-level', options.logLevel, '--log-format', 'pretty'];
-  const plan = (name: string, command: string, port: number, way: readonly string[]): ProcessPlan => {
+  const plan = (name: string, command: string, port: number, clusterFlags: readonly string[]): ProcessPlan => {
     const [listen, http] = [`127.0.0.1:${port}`, `127.0.0.1:${port + 1}`];
-    const args = ['--data-dir', join(dataDir, name), '--listen', listen, '--http', http, ...way, ...logs];
+    const args = ['--data-dir', join(dataDir, name), '--listen', listen, '--http', http, ...clusterFlags, ...logs];
     if (options.insecure === true) args.push('--insecure');
     return {
       name,
@@ -73,8 +73,8 @@ export function planPlayground(options: PlaygroundOptions, hasSchedulerData = fa
   const nodes = Array.from({ length: options.nodes }, (_, position) => {
     const begins = ['--scheduler-listen', address];
     const joins = ['--join', `127.0.0.1:${basePort + portsPerNode}`];
-    const way = hasSchedulerData ? ['--scheduler', address] : position === 0 ? begins : joins;
-    return plan(`node-${position + 1}`, 'flotilla-node', basePort + portsPerNode * (position + 1), way);
+    const clusterFlags = hasSchedulerData ? ['--scheduler', address] : position === 0 ? begins : joins;
+    return plan(`node-${position + 1}`, 'flotilla-node', basePort + portsPerNode * (position + 1), clusterFlags);
   });
   return { address, scheduler, nodes };
 }

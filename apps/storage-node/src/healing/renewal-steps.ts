@@ -72,11 +72,13 @@ export class RenewalSteps {
     const { identity, schedulerPath: path } = this.#directory;
     const members = this.#members;
     const endpoints = knownEndpoints(config, members);
-    const way = { clusterId: identity.clusterId, address, endpoints, runtime, signal };
+    const contact = { clusterId: identity.clusterId, address, endpoints, runtime, signal };
     using _wait = this.#waitFor('member');
-    await renewMember({ ...way, path, damage, members, onWait: this.#noticeOf('member') }).catch((error: unknown) => {
-      throw toNodeError(`${damage.message}. The damaged member cannot be replaced`, error);
-    });
+    await renewMember({ ...contact, path, damage, members, onWait: this.#noticeOf('member') }).catch(
+      (error: unknown) => {
+        throw toNodeError(`${damage.message}. The damaged member cannot be replaced`, error);
+      },
+    );
     healing.damage.member = undefined;
     this.#context.probe.waitsFor = undefined;
   }

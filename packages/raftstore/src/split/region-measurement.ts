@@ -17,7 +17,7 @@ export function isNeverSplit({ context, region }: Replica): boolean {
  * `regionSplitBytes` also in a region that may grow.
  */
 export function measure(peer: Replica, purpose: 'size' | 'split' = 'size'): boolean {
-  if (!peer.context.scheduleSplitCheck({ ...taskOf(peer, 'size'), ...wayOf(peer, purpose) })) return false;
+  if (!peer.context.scheduleSplitCheck({ ...taskOf(peer, 'size'), ...taskOptionsOf(peer, purpose) })) return false;
   peer.sizeEstimate.begin();
   return true;
 }
@@ -32,7 +32,7 @@ export function findMiddle(peer: Replica, reply: Reply): void {
   else reply(failed(serverIsBusy('the queue of split checks is full'), peer.term));
 }
 
-function wayOf(peer: Replica, purpose: 'size' | 'split'): Partial<SplitCheckTask> {
+function taskOptionsOf(peer: Replica, purpose: 'size' | 'split'): Partial<SplitCheckTask> {
   const { growth, needsEstimate, size } = peer.sizeEstimate;
   const { grownRegionBytes = 0, measuresLazily } = peer.context.config;
   if (growth === undefined || isNeverSplit(peer)) return { isEstimate: needsEstimate };

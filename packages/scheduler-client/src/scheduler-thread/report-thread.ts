@@ -72,26 +72,26 @@ class ReportThread implements Reports {
   }
 
   regionHeartbeat(heartbeat: schedulerpb.RegionHeartbeatRequest): void {
-    this.#way().regionHeartbeat(heartbeat);
+    this.#route().regionHeartbeat(heartbeat);
   }
 
   async storeHeartbeat(stats: schedulerpb.StoreStats, signal?: AbortSignal): Promise<void> {
-    const way = this.#way();
+    const route = this.#route();
     try {
-      await way.storeHeartbeat(stats, signal);
+      await route.storeHeartbeat(stats, signal);
     } catch (error) {
       const isUnanswered = isSchedulerError(error, 'unavailable') || isSchedulerError(error, 'cancelled');
-      if (isUnanswered && way !== this.#direct && this.#state !== 'probing') void this.#probe(way);
+      if (isUnanswered && route !== this.#direct && this.#state !== 'probing') void this.#probe(route);
       throw error;
     }
   }
 
   askSplit(...args: Parameters<Reports['askSplit']>): Promise<schedulerpb.AskSplitResponse> {
-    return this.#way().askSplit(...args);
+    return this.#route().askSplit(...args);
   }
 
   reportSplit(...args: Parameters<Reports['reportSplit']>): Promise<void> {
-    return this.#way().reportSplit(...args);
+    return this.#route().reportSplit(...args);
   }
 
   async close(): Promise<void> {
@@ -100,7 +100,7 @@ class ReportThread implements Reports {
     this.#orders.complete();
   }
 
-  #way(): SchedulerClient {
+  #route(): SchedulerClient {
     if (this.#thread === undefined && !this.#closing.signal.aborted) this.#start();
     return this.#state === 'probing' || this.#thread === undefined ? this.#direct : this.#thread;
   }

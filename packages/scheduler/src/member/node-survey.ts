@@ -148,16 +148,16 @@ export class NodeSurvey {
    *
    * @throws {SchedulerError} with code `clusterIdMismatch` if the list spans clusters; rejects with the signal's reason when it aborts.
    */
-  async chooseWay(signal: AbortSignal): Promise<'found' | readonly string[]> {
+  async chooseCluster(signal: AbortSignal): Promise<'found' | readonly string[]> {
     this.#isChoosing = true;
     try {
-      return await this.#chooseWay(signal);
+      return await this.#chooseCluster(signal);
     } finally {
       this.#isChoosing = false;
     }
   }
 
-  async #chooseWay(signal: AbortSignal): Promise<'found' | readonly string[]> {
+  async #chooseCluster(signal: AbortSignal): Promise<'found' | readonly string[]> {
     const { ask, askPatiently = ask, join, runtime } = this.#options;
     let tellAtMs = runtime.clock.monotonicMs();
     for (let rounds = 0; ; rounds += 1) {

@@ -98,7 +98,7 @@ export class SimulatedNode {
     if (this.clusterId !== 0) await run.survey.round();
     if (run.isGivenUp) return false;
     const open = (invitation?: Invitation) => this.#openMember(run, address, invitation);
-    if (isMember || (this.clusterId === 0 && (await run.survey.chooseWay(signal)) === 'found')) await open();
+    if (isMember || (this.clusterId === 0 && (await run.survey.chooseCluster(signal)) === 'found')) await open();
     const attend = () => this.#attend(run, address, open);
     while (!(await attend())) await runtime.timers.sleep(retryMs);
     this.clusterId = scheduler.clusterId;
