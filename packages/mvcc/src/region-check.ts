@@ -1,5 +1,5 @@
-// The check of every request against its region. A request names a region and keys, and nothing before the store compares the two. A view reads any key
-// of the store's database, and latches and the max read timestamp belong to the whole store. So every call passes
+// The check of every request against its region. A request names a region and keys, and nothing before the store compares the two. A view
+// reads any key of the store's database, and latches and the max read timestamp belong to the whole store. So every call passes
 // `checkRegion` before it latches, decides or remembers anything.
 //
 // Once is enough for a call: each later view is for the same epoch, and so for the same range.

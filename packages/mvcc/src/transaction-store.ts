@@ -62,7 +62,10 @@ export interface TransactionStoreOptions {
   readonly watermarks?: WatermarkSource | undefined;
   /** For how long the store's node keeps old versions while the scheduler's setting is 0; ten minutes unless given. */
   readonly defaultLifetimeMs?: number | undefined;
-  /** The database that holds the regions, from which a worker reads long pushdown scans, and sizes are estimated. Without it they are read as short ones are. */
+  /**
+   * The database that holds the regions, from which a worker reads long pushdown scans, and sizes are estimated. Without it they are read
+   * as short ones are.
+   */
   readonly kvEngine?: Engine | undefined;
   /** Where that worker runs; in line unless given. Whoever chooses threads waits for `whenClosed` before closing the database. */
   readonly pushdownWorker?: 'inline' | 'thread' | undefined;

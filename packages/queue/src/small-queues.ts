@@ -8,7 +8,10 @@ import { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
 import { type QueueDependencies, QueueStore } from './queue-store.ts';
 
-/** Finds all queues, and gives the stats of small ones to `take`. Resolves with the names of the others, and of those for which anything has failed. */
+/**
+ * Finds all queues, and gives the stats of small ones to `take`. Resolves with the names of the others, and of those for which anything has
+ * failed.
+ */
 export async function surveySmallQueues(
   deps: QueueDependencies,
   options: CollectionCallOptions,

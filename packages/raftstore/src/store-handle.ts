@@ -50,7 +50,10 @@ export interface RaftStoreHandle {
    * Refused with an error as `execute` has them. The store ends a subscription when its replica goes or loses its leader.
    */
   subscribe(key: Uint8Array, payload: Uint8Array): SubscribeOutcome;
-  /** Has clients' writes wait for `holdMs` at the most, and begins this store's part of a consistent snapshot of the cluster; see `StoreBackupSnapshot`. */
+  /**
+   * Has clients' writes wait for `holdMs` at the most, and begins this store's part of a consistent snapshot of the cluster; see
+   * `StoreBackupSnapshot`.
+   */
   beginBackupSnapshot?(holdMs: number): StoreBackupSnapshot;
   /** Every peer of this store, by region id; with `regionId`, other regions may be left out. */
   status(regionId?: number): readonly flotillapb.RegionStatus[];

@@ -9,7 +9,10 @@ export interface TransactionConfig {
   readonly requestTimeoutMs: number;
   /** How often the closure of `transaction` is run at most. */
   readonly maxAttempts: number;
-  /** The pause before the third run, unless that run reserves further keys; doubles with each further run, and is shortened by up to half by chance. */
+  /**
+   * The pause before the third run, unless that run reserves further keys; doubles with each further run, and is shortened by up to half by
+   * chance.
+   */
   readonly retryInitialMs: number;
   readonly retryMaxMs: number;
   /** After this many lost runs, a closure waits in line for the keys that it has used, and has them to itself in its next run. */

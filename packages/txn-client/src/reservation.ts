@@ -1,16 +1,17 @@
 // The rule for contention: a transaction that has lost a run waits in line for what that run has used, the oldest transaction first, and has
 // those keys and ranges to itself in its next run.
 //
-// A reservation stands in its client's wait queue, and then in the wait queue of each region's leader, in the order of the keys. Leaders never hear of
-// more than one of a client's reservations for a key, however many wait.
+// A reservation stands in its client's wait queue, and then in the wait queue of each region's leader, in the order of the keys. Leaders
+// never hear of more than one of a client's reservations for a key, however many wait.
 //
-// No wait is part of a circle for long. A reservation waits only while its transaction holds no lock, and all reservations take the regions in the same
-// order. A reservation that holds some keys has little patience with locks and with other reservations: then it gives everything back, and begins again
-// with the same age and twice the patience, up to `maxPatienceMs`. So the oldest reservation is held in the end, unless one lock after another
-// stays for longer than that.
+// No wait is part of a circle for long. A reservation waits only while its transaction holds no lock, and all reservations take the regions
+// in the same order. A reservation that holds some keys has little patience with locks and with other reservations: then it gives
+// everything back, and begins again with the same age and twice the patience, up to `maxPatienceMs`. So the oldest reservation is held in
+// the end, unless one lock after another stays for longer than that.
 //
-// A reservation is bounded. A writer that has waited for most of its time overrules it: see `reservation-wait.ts`. So does a transaction in line, but only a
-// reservation that has lasted longer than its own run will. Otherwise the transactions of an overloaded key would end each other's runs.
+// A reservation is bounded. A writer that has waited for most of its time overrules it: see `reservation-wait.ts`. So does a transaction in
+// line, but only a reservation that has lasted longer than its own run will. Otherwise the transactions of an overloaded key would end each
+// other's runs.
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { Deadline, type TimerHandle } from '@flotilla/runtime';
 import { describedKey, type ReservationPlace } from '@flotilla/txn-format';
@@ -120,8 +121,8 @@ export class Reservation {
   }
 
   /**
-   * Whether the transaction's locks take the reservation's place. What is only read has no lock, and stays reserved until the commit. So does all of a slow run, which
-   * learns from its release whom it has kept waiting.
+   * Whether the transaction's locks take the reservation's place. What is only read has no lock, and stays reserved until the commit. So
+   * does all of a slow run, which learns from its release whom it has kept waiting.
    */
   get endsWithLocks(): boolean {
     return !this.#wanted.hasReads && !this.#isSlow;

@@ -21,8 +21,8 @@ interface SharedWait<Cause> {
 }
 
 /**
- * Lets the calls of a client that wait for the same lock or reservation share one wait. Thousands that each asked the store would fill its connection,
- * and take the processors from the calls that can be served.
+ * Lets the calls of a client that wait for the same lock or reservation share one wait. Thousands that each asked the store would fill its
+ * connection, and take the processors from the calls that can be served.
  *
  * Invariant: a shared wait belongs to no call's time or signal, and is given up when its last call leaves.
  */

@@ -203,7 +203,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** What the next run has to have to itself, after this one has lost. */
   get usedKeys(): UsedKeys {
     const { reserved, expiredKey: expired } = this.#reads;
-    // A reservation on a key that is only patched would hold up all its patchers. But two runs that have reserved it as read would keep each other out.
+    // A reservation on a key that is only patched would hold up all its patchers. But two runs that have reserved it as read would keep
+    // each other out.
     const reservesPatches = (reserved?.size ?? 0) > 0 || this.#run.begin.reservation !== undefined;
     const written = [
       ...this.ownKeys,

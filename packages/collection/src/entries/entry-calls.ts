@@ -1,5 +1,5 @@
-// The two calls on a single key. Each is one request to the key's leader, unless a transaction's lock or reservation is in the way. A write for which the
-// leader fetches no timestamp asks the scheduler first.
+// The two calls on a single key. Each is one request to the key's leader, unless a transaction's lock or reservation is in the way. A write
+// for which the leader fetches no timestamp asks the scheduler first.
 import { currentCall } from '@flotilla/client';
 import { weightOf } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
@@ -74,7 +74,10 @@ interface LockedOut {
   readonly turn: KeyTurn | undefined;
 }
 
-/** Resolves with whether the write is to be sent again. One with rows would overrule their reservations too, so it takes its turn as a transaction. */
+/**
+ * Resolves with whether the write is to be sent again. One with rows would overrule their reservations too, so it takes its turn as a
+ * transaction.
+ */
 async function awaitLock(deps: ClientDependencies, lock: kvrpcpb.LockInfo, write: LockedOut, time: CallTime) {
   const { indexGeneration, isRepeated, startTs, turn } = write;
   if (turn !== undefined && indexGeneration === undefined) await turn.behind(lock, time);

@@ -1,5 +1,6 @@
-// A pushdown scan reads a range, or a batch of keys, of which only the matching pairs or their totals are answered. It passes the same region check, waits for
-// the same writes, and commits the same expiries. A long one is read by a worker, from a snapshot that the worker takes later.
+// A pushdown scan reads a range, or a batch of keys, of which only the matching pairs or their totals are answered. It passes the same
+// region check, waits for the same writes, and commits the same expiries. A long one is read by a worker, from a snapshot that the worker
+// takes later.
 //
 // That snapshot shows the same at the scan's timestamp if, when the worker has finished, the store leads the region in the same term and
 // epoch, and the safe point has not passed the timestamp. Otherwise the worker's result is dropped.

@@ -29,7 +29,10 @@ export interface KeptKey {
 /** Commits the expiry of entries. */
 type Expire = (context: kvrpcpb.Context, keys: readonly Uint8Array[]) => Promise<unknown>;
 
-/** Writers wait in the store for a reservation that is younger than this. After twice this time, a client's admission takes their requests for stuck. */
+/**
+ * Writers wait in the store for a reservation that is younger than this. After twice this time, a client's admission takes their requests
+ * for stuck.
+ */
 const briefMs = 100;
 /** Writers that wait at their clients have half of a reservation's time to come back, and at most this long. */
 const maxReturnMs = 250;
@@ -40,11 +43,11 @@ const maxBytes = 64 * 1024 * 1024;
 const bytesPerKey = 200;
 
 /**
- * The reservations of transactions that have lost a run, for the regions that a store leads. Reservations get their keys in the order of their age, and
- * `RegionSteps.change` keeps every other writer from the keys of a held reservation.
+ * The reservations of transactions that have lost a run, for the regions that a store leads. Reservations get their keys in the order of
+ * their age, and `RegionSteps.change` keeps every other writer from the keys of a held reservation.
  *
- * A reservation that ends stays in the wait queue until the writers that have waited for it have had their turn. So waiting reservations keep no writer out
- * for good.
+ * A reservation that ends stays in the wait queue until the writers that have waited for it have had their turn. So waiting reservations
+ * keep no writer out for good.
  *
  * Reservations only decide who goes first. They are neither logged nor confirmed, and a reservation that is lost costs its transaction a run.
  */
@@ -98,7 +101,10 @@ export class KeyReservations {
     return this.#regions.get(context?.regionId ?? 0)?.byId.get(claimId);
   }
 
-  /** The reservation that has a request's part, in whichever region. After a split, the part's first key may lead to another region than the reservation's. */
+  /**
+   * The reservation that has a request's part, in whichever region. After a split, the part's first key may lead to another region than the
+   * reservation's.
+   */
   withPart({ claimId, part }: kvrpcpb.ClaimKeysRequest): RegionReservation | undefined {
     for (const { byId } of this.#regions.values()) {
       const reservation = byId.get(claimId);
@@ -122,7 +128,10 @@ export class KeyReservations {
     return undefined;
   }
 
-  /** Lets a refused writer wait for a young reservation, and try `again`. Resolves with the last answer, which may still be a reservation's refusal. */
+  /**
+   * Lets a refused writer wait for a young reservation, and try `again`. Resolves with the last answer, which may still be a reservation's
+   * refusal.
+   */
   async retryBriefly<Response extends { readonly regionError: errorpb.Error | undefined }>(
     refused: Response,
     context: kvrpcpb.Context,

@@ -10,7 +10,10 @@ export type FramePreference = boolean | 'atFirst';
 export interface ConnectionBehaviour {
   /** @deprecated Has no effect. */
   readonly prefersFrames?: FramePreference;
-  /** Called when the route to the server has changed or the connection is retired, just before `grpc` is replaced. Streams have to be opened again. */
+  /**
+   * Called when the route to the server has changed or the connection is retired, just before `grpc` is replaced. Streams have to be opened
+   * again.
+   */
   readonly onRerouted?: () => void;
 }
 

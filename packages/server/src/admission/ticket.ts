@@ -1,8 +1,8 @@
 import { Line, type Link, type QueuedDeadline } from '@flotilla/runtime';
 
 /**
- * The kinds of work that the admission controller counts, in their order. `finishing` ends what was begun, and never waits. `bulk` work reads or changes many
- * rows of a region.
+ * The kinds of work that the admission controller counts, in their order. `finishing` ends what was begun, and never waits. `bulk` work
+ * reads or changes many rows of a region.
  */
 export type Rank = 'finishing' | 'write' | 'read' | 'bulk';
 

@@ -75,8 +75,8 @@ export function createLocalStore(
 }
 
 /**
- * The calls of `createLocalStore` without the copies and the admission controller, for the node's own servers, which only encode the answers. An answer
- * may hold bytes that the store still uses, or that other answers hold too.
+ * The calls of `createLocalStore` without the copies and the admission controller, for the node's own servers, which only encode the
+ * answers. An answer may hold bytes that the store still uses, or that other answers hold too.
  */
 export function createStoreCalls(
   store: RaftStoreHandle,

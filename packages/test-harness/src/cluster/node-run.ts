@@ -21,7 +21,10 @@ export class NodeRun {
   onEffect: (() => void) | undefined;
   /** Hears of a call that has broken an assertion, or met a mistake in the code. Its client only sees a failure, and would hide that by another attempt. */
   onBrokenInvariant: ((error: Error) => void) | undefined;
-  /** Hears of each request that the store has worked on, with its weight in the admission controller. One that admission or its region has turned away is none. */
+  /**
+   * Hears of each request that the store has worked on, with its weight in the admission controller. One that admission or its region has
+   * turned away is none.
+   */
   onWork: ((weight: number) => void) | undefined;
   #isOver = false;
 

@@ -2,7 +2,10 @@
 import { type AdmissionRules, admissionControllerOf, defaultAdmissionRules } from '@flotilla/server';
 import type { TestCluster } from '@flotilla/test-harness';
 
-/** The rules of an admission controller whose limits lie between `least` and twice that. Without `least`, an admission controller keeps its defaults. */
+/**
+ * The rules of an admission controller whose limits lie between `least` and twice that. Without `least`, an admission controller keeps its
+ * defaults.
+ */
 export function admissionRulesOf(least: number | undefined): AdmissionRules | undefined {
   if (least === undefined) return undefined;
   const { passes, reads, writes } = defaultAdmissionRules;

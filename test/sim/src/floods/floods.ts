@@ -27,7 +27,8 @@ export interface Flood {
 export function drawFlood(random: Random, calls: number): Flood {
   const write = oneOf<FloodKind>(random, ['raw put', 'put', 'increment', 'transaction']);
   const kinds = [write, ...someOf(random, floodKinds, oneOf(random, [0, 1, 3]))];
-  // Writes that wait for a hot key take no room in the admission controller, and end together. Hundreds of them would stop so slow a store for a second.
+  // Writes that wait for a hot key take no room in the admission controller, and end together. Hundreds of them would stop so slow a store
+  // for a second.
   const loads = kinds.includes('increment') ? [3, 3, 6, 6] : [3, 3, 6, 30];
   return { kinds, calls, requestMs: random.integer(2, 6), load: oneOf(random, loads) };
 }
