@@ -1,18 +1,19 @@
 // What the package `flotilla` is made of: all packages and programs of the checkout. Manifests follow from that, and
 // nothing else names the parts, so that a new one joins by `npm run relock`.
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** The folder of this package. */
 export const home = dirname(fileURLToPath(import.meta.url));
 
-/** Names of entries that are not those of their packages. */
-const entryNames = { 'test-harness': 'test' };
-/** Packages without an entry. What users may import of them is exported by other entries. */
-const internalPackages = ['txn-format', 'mvcc', 'txn-client', 'collection', 'queue', 'archive', 'embedded'];
-/** The programs that are libraries too, and so have entries. */
-const importedPrograms = ['storage-node'];
+/** The entries beside those of `src/entries`, with their places in `dist`. The last one is the program of a thread, and exports nothing. */
+const otherEntries = {
+  '.': 'main/index',
+  './keyv': 'main/keyv',
+  './level': 'main/level',
+  './coordination/lease-thread': 'coordination/dist/session/worker/entry',
+};
 /** What the declarations need, although no part depends on it. */
 const typeLibraries = { '@types/node': '^26.6.13' };
 /**
@@ -63,17 +64,15 @@ export function derivedFields(parts, at) {
     require: `${at}/${path}.cjs`,
     default: `${at}/${path}.js`,
   });
-  const entries = { '.': target('main/index') };
+  const listed = globSync('**/*.ts', { cwd: join(home, 'src', 'entries') })
+    .map((file) => file.slice(0, -'.ts'.length).replaceAll('\\', '/'))
+    .map((name) => [`./${name}`, `main/entries/${name}`]);
+  const entries = Object.fromEntries(
+    [...Object.entries(otherEntries), ...listed].map(([name, path]) => [name, target(path)]),
+  );
   const commands = {};
-  for (const adapter of ['keyv', 'level']) entries[`./${adapter}`] = target(`main/${adapter}`);
   const dependencies = { ...typeLibraries };
-  for (const { name, directory, manifest } of parts) {
-    const isLibrary = directory.includes(join('packages', name)) && !internalPackages.includes(name);
-    const hasEntries = isLibrary || importedPrograms.includes(name);
-    for (const [subpath, { default: file }] of Object.entries(hasEntries ? manifest.exports : {})) {
-      const entry = `./${entryNames[name] ?? name}${subpath.slice(1)}`;
-      entries[entry] = target(`${name}/${file.slice(2, -3)}`);
-    }
+  for (const { name, manifest } of parts) {
     for (const command of Object.keys(manifest.bin ?? {})) commands[command] = `${at}/bin/${command}.js`;
     // The command is a bundle, which holds all that it needs beyond other parts.
     if (name === 'ctl') continue;

@@ -1,4 +1,5 @@
 export type { CloseOptions } from '@flotilla/runtime';
+export { type LocalNode, type LocalNodeOptions, openLocalNode } from '@flotilla/server/local-node';
 export { BackendError, type BackendErrorCode } from './backend/backend-error.ts';
 export type {
   BackendLocation,
@@ -125,7 +126,6 @@ export type { MachineCallKind, MachineCallOptions, MachineChannel } from './embe
 export { revokeFormerSessions, type SessionList } from './embedded/session-list.ts';
 export { openEtcdBackend } from './etcd/etcd-backend.ts';
 export type { EtcdBackendOptions, EtcdLocation, EtcdTls } from './etcd/etcd-options.ts';
-export { type LocalNode, type LocalNodeOptions, openLocalNode } from './local-node.ts';
 export { AtomicCounter } from './lock/atomic-counter.ts';
 export { Barrier } from './lock/barrier.ts';
 export { type AcquireOptions, DistributedLock, type DistributedLockOptions } from './lock/distributed-lock.ts';

@@ -1,7 +1,7 @@
 import { openEtcdBackend } from '@flotilla/coordination';
-import { coordinationCompliance } from '@flotilla/coordination/compliance';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { afterAll, beforeAll, describe, test } from 'vitest';
+import { coordinationCompliance } from '../../../test/compliance/coordination/compliance-suite.ts';
 import { type MemoryNode, startMemoryNode } from './memory-node.ts';
 
 // The client that the package `coordination` has for etcd, and the suite that holds it to its contract there.

@@ -10,10 +10,17 @@ const folder = join(dist, 'bundle');
 const loaderFiles = ['./bundle-loader.cjs', '../../../tools/dev/src/bundle/code-cache.cjs'];
 /** What the command loads from outside its own bundle for `flotilla console`. */
 const consolePlace = join(dist, 'ctl', 'dist', 'directory-console.js');
+/** What `open` loads by its name, to serve a database. */
+const storageNode = modulesByName.get('@flotilla/storage-node');
 /** What `connect` and `open` load, which comes in as few files as possible. */
 const quick = ['index.js', 'open-alone.js'].map((name) => join(compiled, name));
 /** The entries that are used without a database, and so must not get its code or its native libraries. */
-const lean = ['client', 'coordination/lease-thread', 'discovery/client', 'protocol', 'raft', 'runtime', 'transaction'];
+const lean = [
+  ...['client', 'discovery', 'protocol', 'raft', 'runtime', 'transaction'].map((name) =>
+    join(compiled, 'entries', `${name}.js`),
+  ),
+  modulesByName.get('@flotilla/coordination/lease-thread'),
+];
 
 /** Writes the code behind `exported`, the files that the manifest exports, and of all that the checkout starts from a bundle. */
 export async function writeCode(exported) {
@@ -30,6 +37,7 @@ export async function writeCode(exported) {
     ...servers.map((bundle) => [shippedPath(bundle), moduleOf(bundle)]),
     [join(dist, 'ctl', 'dist', 'flotilla-lease-thread.js'), modulesByName.get('@flotilla/coordination/lease-thread')],
     [consolePlace, builtPath(consolePlace)],
+    [shippedPath(storageNode), storageNode],
     // The database of `flotilla shell`.
     [join(dist, 'ctl', 'dist', 'shell-scope.js'), join(compiled, 'shell-scope.js')],
   ]);
@@ -37,7 +45,7 @@ export async function writeCode(exported) {
     ...into(folder),
     entries: Object.fromEntries([...modulesByPlace.values()].sort().map((module) => [nameOf(module), module])),
     quick,
-    lean: lean.map((name) => modulesByName.get(`@flotilla/${name}`)),
+    lean,
   });
   // A node's thread shares no objects, and uses a small part of its modules. A bundle of its own leaves out the rest.
   for (const bundle of threads) {

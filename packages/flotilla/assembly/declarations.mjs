@@ -1,10 +1,11 @@
 // Copies the declarations that the entries of the package reach. What the parts import of each other by name becomes a path.
 import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
+import { home } from '../parts.mjs';
 import { fastifyTypes } from './carried-libraries.mjs';
-import { builtPath, dist, modulesByName, shippedPath, specifierFrom, write } from './layout.mjs';
+import { builtPath, compiled, dist, modulesByName, shippedPath, specifierFrom, write } from './layout.mjs';
 
-const specifiers = /(?<=^(?:import|export)\b.* from ['"]|\bimport\(['"])[^'"]+/gm;
+const specifiers = /(?<=^(?:import\b|export\b|\}).* from ['"]|\bimport\(['"])[^'"]+/gm;
 /** `flotilla/protocol` exports two classes of protobufjs, which is bundled and not installed. */
 const protobuf = join(dist, 'bundle', 'protobufjs');
 
@@ -14,7 +15,7 @@ export function writeDeclarations(exported) {
   const reached = new Set(exported.map((place) => declarationOf(builtPath(place))));
   for (const file of reached) {
     const place = shippedPath(file);
-    const text = readFileSync(file, 'utf8').replace(specifiers, (specifier) => {
+    const text = readFileSync(sourceOf(file), 'utf8').replace(specifiers, (specifier) => {
       if (specifier.startsWith('protobufjs/')) return specifierFrom(dirname(place), `${protobuf}.cjs`);
       if (specifier === 'fastify') return specifierFrom(dirname(place), fastifyTypes);
       const module = specifier.startsWith('.') ? join(dirname(file), specifier) : modulesByName.get(specifier);
@@ -26,6 +27,12 @@ export function writeDeclarations(exported) {
   }
   const types = readFileSync(new URL('index.d.ts', import.meta.resolve('protobufjs')), 'utf8');
   write(`${protobuf}.d.cts`, types.replace('export as namespace protobuf;', ''));
+}
+
+/** A list of `src/entries` has only re-exports, so it is its own declaration. */
+function sourceOf(declaration) {
+  const path = relative(compiled, declaration);
+  return path.startsWith(`entries${sep}`) ? join(home, 'src', path.replace(/\.d\.ts$/, '.ts')) : declaration;
 }
 
 /** Compilers load the types of Node only where they are asked for. */

@@ -1,7 +1,7 @@
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { describe, expect, test } from 'vitest';
-import { schedulerClientCompliance } from '../src/compliance/compliance-suite.ts';
+import { schedulerClientCompliance } from '../../../test/compliance/scheduler-client/compliance-suite.ts';
 import { MockScheduler } from '../src/mock/mock-scheduler.ts';
 
 const createRuntime = () => createSystemRuntime({ logger: silentLogger, seed: 1 });

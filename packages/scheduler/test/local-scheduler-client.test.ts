@@ -1,6 +1,6 @@
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { schedulerClientCompliance } from '@flotilla/scheduler-client/compliance';
 import { describe, expect, test } from 'vitest';
+import { schedulerClientCompliance } from '../../../test/compliance/scheduler-client/compliance-suite.ts';
 import { LocalSchedulerClient } from '../src/local-scheduler-client.ts';
 import { openCore } from './fixtures.ts';
 

@@ -10,10 +10,10 @@ import {
   type GrpcSchedulerClientConfig,
   testGrpcSchedulerClientConfig,
 } from '@flotilla/scheduler-client';
-import { schedulerClientCompliance } from '@flotilla/scheduler-client/compliance';
 import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { schedulerClientCompliance } from '../../../test/compliance/scheduler-client/compliance-suite.ts';
 import { grpcProxy } from '../../test-harness/test/grpc-proxy.ts';
 import { testServerConfig } from '../src/config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';

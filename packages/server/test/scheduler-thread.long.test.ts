@@ -17,9 +17,9 @@ import {
   testGrpcSchedulerClientConfig,
   withReportThread,
 } from '@flotilla/scheduler-client';
-import { schedulerClientCompliance } from '@flotilla/scheduler-client/compliance';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { schedulerClientCompliance } from '../../../test/compliance/scheduler-client/compliance-suite.ts';
 import { findFreePorts } from '../../test-harness/src/processes/free-ports.ts';
 import { until } from '../../test-harness/test/until.ts';
 import { testServerConfig } from '../src/config.ts';

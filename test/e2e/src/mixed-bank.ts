@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { collectionPrefix } from '@flotilla/region';
 import { clusterKeyOf } from '@flotilla/transaction';
 import { connect, type Database } from 'flotilla';
 import { expect } from 'vitest';
+import { collectionPrefix } from './from-checkout.ts';
 
 interface Account {
   readonly balance: number;

@@ -3,14 +3,14 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as protocol from '@flotilla/protocol';
-import { type CodedMethod, commandOpening, encodeFrame, flotillapb } from '@flotilla/protocol';
+import { type CodedMethod, flotillapb } from '@flotilla/protocol';
 import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runtime';
-import { openFramedConnection } from '@flotilla/scheduler-client';
-import { type CertificateFiles, hashOfKey, withCertificates } from '@flotilla/security';
+import { type CertificateFiles, withCertificates } from '@flotilla/security';
 import { openClient } from '@flotilla/security/grpc';
 import { findFreePorts, type ProcessEnd, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import type { Client, ServiceError } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { commandOpening, encodeFrame, hashOfKey, openFramedConnection } from '../src/from-checkout.ts';
 import { programs } from '../src/programs.ts';
 
 // One node with certificates, which has the scheduler inside and serves everything, and users of whom some may do something.

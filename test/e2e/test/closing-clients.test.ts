@@ -3,10 +3,10 @@ import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { hostOf, portOf } from '@flotilla/runtime';
 import { ProcessCluster, ProcessUnderTest } from '@flotilla/test-harness';
 import { expect, onTestFinished, test } from 'vitest';
 import { grpcHeaders, http2Frame, http2Opening } from '../../hostile/src/http2-bytes.ts';
+import { hostOf, portOf } from '../src/from-checkout.ts';
 import { installedPackage } from '../src/installed-package.ts';
 
 // `node:http2` frees a stream that nghttp2 still uses when a connection closes at the wrong moment. The harm shows seldom, so this test

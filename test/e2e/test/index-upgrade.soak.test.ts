@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { collectionPrefix } from '@flotilla/region';
 import { TestCluster } from '@flotilla/test-harness';
 import * as present from '@flotilla/transaction';
 import { expect, type TestContext, test } from 'vitest';
 import { buildRelease } from '../../compat/src/index.ts';
+import { collectionPrefix } from '../src/from-checkout.ts';
 
 const byTag = { on: { path: 'tags', each: true } } as const;
 const refusal = {

@@ -6,11 +6,9 @@ import { Agent, request as httpsRequest } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { gatewayRoutes, toJson } from '@flotilla/etcd-server';
 import {
   type Codec,
   type CodedMethod,
-  commandMethods,
   coordinationpb,
   etcdserverpb,
   type FieldDescription,
@@ -20,15 +18,15 @@ import {
   tinykvpb,
   v3electionpb,
 } from '@flotilla/protocol';
-import { FramedCalls } from '@flotilla/rpc';
 import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { type CertificateFiles, withCertificates } from '@flotilla/security';
 import { openClient } from '@flotilla/security/grpc';
 import { findFreePorts, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
-import { clusterKeyOf, createTransactionClient, maxTimestamp, timestampOf } from '@flotilla/transaction';
+import { clusterKeyOf, createTransactionClient } from '@flotilla/transaction';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { commandMethods, FramedCalls, gatewayRoutes, maxTimestamp, timestampOf, toJson } from '../src/from-checkout.ts';
 import { programs } from '../src/programs.ts';
 
 const { AccountChange, AccountQuery, Answer, Command, Query, Subscription } = coordinationpb;

@@ -2,10 +2,11 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/pr
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { allRegionRaftRange, LogEngine, NodeLogDisk, parseRegionKey } from '@flotilla/engine';
+import { LogEngine, NodeLogDisk } from '@flotilla/engine';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { findFreePorts, HopelessError, type ProcessEnd, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { allRegionRaftRange, parseRegionKey } from '../src/from-checkout.ts';
 import { programs } from '../src/programs.ts';
 
 let directory: string;

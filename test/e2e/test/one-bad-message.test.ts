@@ -1,6 +1,5 @@
 import { createRawClient, type RawClient } from '@flotilla/client';
 import {
-  asBuffer,
   eraftpb,
   flotillapb,
   type MethodDefinition,
@@ -15,6 +14,7 @@ import { type NodeStatus, waitUntil } from '@flotilla/test-harness';
 import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
+import { asBuffer } from '../src/from-checkout.ts';
 
 const key = Buffer.from('k');
 const runtime = createSystemRuntime({ logger: silentLogger });

@@ -21,7 +21,7 @@ const exceptions: Readonly<Record<string, string>> = {
 };
 
 /** Code that tests run, which may wait as it likes. */
-const testCode = /^packages\/test-harness\/|\/compliance\//;
+const testCode = /^packages\/test-harness\//;
 
 /** Pauses: a loop that pauses and tries again is `retry`, `poll` or `repeat` of the package `runtime`. */
 export const pausesRule: Rule = {

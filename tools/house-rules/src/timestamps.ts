@@ -18,7 +18,6 @@ const owners = [
   timeModule,
   'packages/scheduler/src/timestamp-oracle.ts',
   'packages/scheduler-client/src/mock/mock-scheduler.ts',
-  'packages/scheduler-client/src/compliance/compliance-suite.ts',
 ];
 
 /** The timestamps of discovery are another thing with the same name. Generated code only carries the fields. */

@@ -60,7 +60,7 @@ export async function openEmbeddedCoordination(options: EmbeddedCoordinationOpti
   const dataDirectory = 'dataDirectory' in options ? options.dataDirectory : undefined;
   // A storage node is most of this package, and a client of a cluster needs none.
   const [{ openLocalNode }, { createCoordinationMachine }] = await Promise.all([
-    import('../local-node.ts'),
+    import('@flotilla/server/local-node'),
     import('../machine/coordination-machine.ts'),
   ]);
   let loading: Promise<unknown> | undefined;

@@ -1,5 +1,5 @@
 import { afterEach, describe, test } from 'vitest';
-import { coordinationCompliance } from '../../src/compliance-suite.ts';
+import { coordinationCompliance } from '../../../../test/compliance/coordination/compliance-suite.ts';
 import type { CoordinationBackend } from '../../src/index.ts';
 
 /** Where the suite runs. */

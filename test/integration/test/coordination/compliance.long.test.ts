@@ -1,7 +1,7 @@
 import type { CoordinationBackend } from '@flotilla/coordination';
-import { coordinationCompliance } from '@flotilla/coordination/compliance';
 import type { TestCluster } from '@flotilla/test-harness';
 import { afterAll, afterEach, beforeAll, describe, test } from 'vitest';
+import { coordinationCompliance } from '../../../compliance/coordination/compliance-suite.ts';
 import { connectProcess, startCoordinationCluster } from './coordination-cluster.ts';
 
 describe('the coordination of three stores', () => {

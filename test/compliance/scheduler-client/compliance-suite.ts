@@ -1,6 +1,6 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { eraftpb, metapb, schedulerpb } from '@flotilla/protocol';
-import { timestampCallsOf } from '../timestamp-calls.ts';
+import { timestampCallsOf } from '@flotilla/scheduler-client';
 import {
   bootstrapped,
   type ComplianceCase,

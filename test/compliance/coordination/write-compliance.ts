@@ -1,5 +1,5 @@
 import { deepEqual, equal } from 'node:assert/strict';
-import { prefixRange } from '../backend/key-value.ts';
+import { prefixRange } from '@flotilla/coordination';
 import {
   bytes,
   type ComplianceCase,

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from 'node:assert/strict';
-import type { SchedulerClient } from '../scheduler-client.ts';
+import type { SchedulerClient } from '@flotilla/scheduler-client';
 import {
   bootstrapped,
   type ComplianceCase,

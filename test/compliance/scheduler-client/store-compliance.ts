@@ -1,6 +1,6 @@
 import { equal, match, rejects } from 'node:assert/strict';
 import { type metapb, schedulerpb } from '@flotilla/protocol';
-import { lineageNumbersPerMs } from '../store-lineage.ts';
+import { lineageNumbersPerMs } from '@flotilla/scheduler-client';
 import { bootstrapped, type ComplianceCase, type ComplianceHarness, rejectsWith, store } from './compliance-fixture.ts';
 
 /** Compliance cases for the identities and addresses of stores. */

@@ -1,9 +1,17 @@
 import { equal, fail } from 'node:assert/strict';
-import { BackendError, type BackendErrorCode } from '../backend/backend-error.ts';
-import type { CoordinationBackend } from '../backend/coordination-backend.ts';
-import type { KeyValue } from '../backend/key-value.ts';
-import type { Compare, CompareTarget, Operation, PutResult } from '../backend/transaction.ts';
-import type { Watch, WatchEvent, WatchUpdate } from '../backend/watch.ts';
+import type {
+  BackendError,
+  BackendErrorCode,
+  Compare,
+  CompareTarget,
+  CoordinationBackend,
+  KeyValue,
+  Operation,
+  PutResult,
+  Watch,
+  WatchEvent,
+  WatchUpdate,
+} from '@flotilla/coordination';
 
 /** The store behind the implementation under test. One case has it to itself, but it need not be new. */
 export interface ComplianceHarness {
@@ -81,12 +89,17 @@ export function compare(key: string, result: Compare['result'], target: CompareT
   return { key: bytes(key), result, ...target };
 }
 
+/** This goes by the name, because coordination's own tests take the class from its sources, and others from its build. */
+function isBackendError(error: unknown): error is BackendError {
+  return Error.isError(error) && error.name === 'BackendError';
+}
+
 /** Passes when the promise rejects with a BackendError of the code; resolves with it. */
 export async function rejectsWith(promise: Promise<unknown>, code: BackendErrorCode): Promise<BackendError> {
   try {
     await promise;
   } catch (error) {
-    if (!(error instanceof BackendError)) throw error;
+    if (!isBackendError(error)) throw error;
     equal(error.code, code, `${error.code} in place of ${code}: ${error.message}`);
     return error;
   }

@@ -1,6 +1,5 @@
 import { deepEqual, equal } from 'node:assert/strict';
-import { type KeyRange, prefixRange } from '../backend/key-value.ts';
-import type { SortTarget } from '../backend/transaction.ts';
+import { type KeyRange, prefixRange, type SortTarget } from '@flotilla/coordination';
 import {
   bytes,
   type ComplianceCase,

@@ -1,7 +1,5 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import type { CoordinationBackend } from '../backend/coordination-backend.ts';
-import { prefixRange } from '../backend/key-value.ts';
-import type { WatchRequest } from '../backend/watch.ts';
+import { type CoordinationBackend, prefixRange, type WatchRequest } from '@flotilla/coordination';
 import {
   bytes,
   type ComplianceCase,

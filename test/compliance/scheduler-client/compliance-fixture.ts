@@ -1,9 +1,7 @@
 import { equal, rejects } from 'node:assert/strict';
 import { metapb, schedulerpb } from '@flotilla/protocol';
+import type { OperatorStep, SchedulerClient, SchedulerErrorCode } from '@flotilla/scheduler-client';
 import { firstValueFrom } from 'rxjs';
-import type { OperatorStep } from '../operator/operator-step.ts';
-import type { SchedulerClient } from '../scheduler-client.ts';
-import type { SchedulerErrorCode } from '../scheduler-error.ts';
 
 /** One fresh cluster, not bootstrapped, behind the implementation under test. */
 export interface ComplianceHarness {

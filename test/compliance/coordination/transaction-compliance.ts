@@ -1,7 +1,12 @@
 import { deepEqual, equal } from 'node:assert/strict';
-import type { CoordinationBackend } from '../backend/coordination-backend.ts';
-import { prefixRange } from '../backend/key-value.ts';
-import type { Compare, CompareTarget, Operation, TransactionRequest } from '../backend/transaction.ts';
+import {
+  type Compare,
+  type CompareTarget,
+  type CoordinationBackend,
+  type Operation,
+  prefixRange,
+  type TransactionRequest,
+} from '@flotilla/coordination';
 import {
   bytes,
   type ComplianceCase,

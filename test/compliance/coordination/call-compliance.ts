@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
+import type { CallOptions, CoordinationBackend } from '@flotilla/coordination';
 import {
   bytes,
   type ComplianceCase,

@@ -1,0 +1,8 @@
+export {
+  ClientPorts,
+  createEtcdServer,
+  type EtcdServerOptions,
+  JsonMessageError,
+  SnapshotError,
+  type SnapshotErrorCode,
+} from '@flotilla/etcd-server';

@@ -1,0 +1,1 @@
+export { isEpochStale, type KeyRange, type RegionEntry, RegionTree } from '@flotilla/region';

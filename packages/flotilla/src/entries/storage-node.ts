@@ -1,0 +1,15 @@
+export {
+  defaultStorageNodeConfig,
+  type NodeAddresses,
+  type NodeClientParts,
+  NodeError,
+  type NodeErrorCode,
+  type NodeTransactionOptions,
+  resolveStorageNodeConfig,
+  type StartOptions,
+  type StorageNode,
+  type StorageNodeConfig,
+  StorageNodeConfigError,
+  startStorageNode,
+  type WaitListener,
+} from '@flotilla/storage-node';

@@ -1,0 +1,18 @@
+export {
+  type ClusterTime,
+  type FeedUser,
+  type HistoryFamilySource,
+  type KeyRights,
+  type Lock,
+  type LockKind,
+  type RecordReader,
+  type RecordSnapshot,
+  type RegionOutcome,
+  type RegionStorage,
+  type RegionView,
+  type TransactionLimits,
+  type TransactionStats,
+  TransactionStore,
+  type TransactionStoreOptions,
+  type VerifiedResolution,
+} from '@flotilla/transaction/store';
