@@ -134,10 +134,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   const address = config.advertise ?? formatListenAddress(parts.grpc.address);
   const labels = labelsOfNode(config.label);
   const startTimeMs = runtime.clock.wallMs();
-  let fail: (error: Error) => void = () => {};
-  const failed = new Promise<Error>((resolve) => {
-    fail = resolve;
-  });
+  const { promise: failed, resolve: fail } = Promise.withResolvers<Error>();
   // The databases have been given checksums since the marker was read.
   let format = Math.max(parts.directory.marker.format, nodeFormats.firstChecked);
   const mark = async (later: number): Promise<void> => {

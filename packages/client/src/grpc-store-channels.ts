@@ -172,12 +172,9 @@ export class GrpcStoreChannels implements StoreChannels {
   }
 
   #resolveOnce(storeId: number): Promise<Channel> {
-    let resolving = this.#resolving.get(storeId);
-    if (resolving === undefined) {
-      resolving = this.#resolve(storeId).finally(() => this.#resolving.delete(storeId));
-      this.#resolving.set(storeId, resolving);
-    }
-    return resolving;
+    return this.#resolving.getOrInsertComputed(storeId, () =>
+      this.#resolve(storeId).finally(() => this.#resolving.delete(storeId)),
+    );
   }
 
   async #resolve(storeId: number): Promise<Channel> {

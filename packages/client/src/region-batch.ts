@@ -72,9 +72,7 @@ export class RegionBatcher {
     const groups = new Map<number, TrackedWrite[]>();
     for (const one of tracked) {
       const regionId = cache.find(one.write.key)?.region.id ?? 0;
-      const group = groups.get(regionId);
-      if (group === undefined) groups.set(regionId, [one]);
-      else group.push(one);
+      groups.getOrInsert(regionId, []).push(one);
     }
     return [...groups.values()];
   }

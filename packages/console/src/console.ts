@@ -155,9 +155,7 @@ class NodeConsole implements Console {
     const topic = this.#topicOf(name, allows);
     if (topic === undefined) return undefined;
     const key = hidesBounds(name, allows) ? `${name} without collections` : name;
-    const feed = feeds.get(key) ?? new LiveFeed(name, topic, this.#options.runtime);
-    feeds.set(key, feed);
-    return feed;
+    return feeds.getOrInsertComputed(key, () => new LiveFeed(name, topic, this.#options.runtime));
   }
 
   #topicOf(name: string, allows: Allows): Topic | undefined {

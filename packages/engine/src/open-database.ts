@@ -96,11 +96,7 @@ export class OpenDatabase {
 /** Opens a database, or joins those who have it open in this process. To be ended by `leave`. */
 export async function openDatabase(path: string, options: CheckedLevelOptions): Promise<OpenDatabase> {
   for (;;) {
-    let opening = databases.get(path);
-    if (opening === undefined) {
-      opening = open(path, options);
-      databases.set(path, opening);
-    }
+    const opening = databases.getOrInsertComputed(path, () => open(path, options));
     try {
       const database = await opening;
       if (database.enter()) return database;

@@ -49,15 +49,14 @@ export class BackgroundScans {
 
   note(context: kvrpcpb.Context, names: readonly string[]): void {
     const first = names[0] as string;
-    const seen = this.#regions.get(context.regionId) ?? {
+    const seen = this.#regions.getOrInsertComputed(context.regionId, () => ({
       context,
       count: 0,
       inPages: 0,
       lowest: first,
       highest: first,
       timer: undefined,
-    };
-    this.#regions.set(context.regionId, seen);
+    }));
     seen.context = context;
     seen.count += names.length;
     if (names.length > maxLoneDeletions) seen.inPages += names.length;

@@ -66,11 +66,6 @@ export class ConfirmedSnapshots {
 
   #of(view: RegionView): Confirmed {
     const memory = this.#steps.knowledge.memory(view);
-    let confirmed = this.#regions.get(memory);
-    if (confirmed === undefined) {
-      confirmed = { upTo: 0n, readsLeft: 0, underWay: undefined };
-      this.#regions.set(memory, confirmed);
-    }
-    return confirmed;
+    return this.#regions.getOrInsertComputed(memory, () => ({ upTo: 0n, readsLeft: 0, underWay: undefined }));
   }
 }

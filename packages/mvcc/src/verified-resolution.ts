@@ -114,9 +114,7 @@ function byPrimary(locks: readonly kvrpcpb.LockInfo[]): Iterable<kvrpcpb.LockInf
   const groups = new Map<string, kvrpcpb.LockInfo[]>();
   for (const lock of locks) {
     const name = keyText(lock.primaryLock);
-    const group = groups.get(name) ?? [];
-    group.push(lock);
-    groups.set(name, group);
+    groups.getOrInsert(name, []).push(lock);
   }
   return groups.values();
 }

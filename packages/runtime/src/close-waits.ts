@@ -116,9 +116,7 @@ export class CloseWaits {
 
   /** All that is given up together shares a warning. Resolves when that is out, since the program may exit next. */
   warn(what: string, reason: GiveUpReason): Promise<void> {
-    const things = this.#givenUp.get(reason) ?? [];
-    things.push(what);
-    this.#givenUp.set(reason, things);
+    this.#givenUp.getOrInsert(reason, []).push(what);
     if (this.#gatherings > 0) return Promise.resolve();
     this.#telling ??= this.#tell(reason);
     return this.#telling;

@@ -51,8 +51,7 @@ export class Semaphore<Key = void> {
 
   acquire(key: Key, weight = 1): Permit {
     assert(Number.isSafeInteger(weight) && weight > 0, 'the weight of a permit is a positive whole number', { weight });
-    const requests = this.#requests.get(key) ?? { heldWeight: 0, waiting: new Set() };
-    this.#requests.set(key, requests);
+    const requests = this.#requests.getOrInsertComputed(key, () => ({ heldWeight: 0, waiting: new Set() }));
     const request: PermitRequest = { weight, state: 'waiting', endWait: undefined };
     requests.waiting.add(request);
     this.#grant(requests);

@@ -49,9 +49,7 @@ export class StandardLog {
 
   /** The one log of this thread for the standard output (1) or error (2). */
   static of(descriptor: 1 | 2): StandardLog {
-    const log = StandardLog.#logs.get(descriptor) ?? new StandardLog(descriptor);
-    StandardLog.#logs.set(descriptor, log);
-    return log;
+    return StandardLog.#logs.getOrInsertComputed(descriptor, () => new StandardLog(descriptor));
   }
 
   get droppedLines(): number {

@@ -23,10 +23,5 @@ const contexts = new WeakMap<CertificateSet, SecureContext>();
 
 /** The context of the latest set; made once for each set. */
 export function secureContextOf({ current, place }: Certificates): SecureContext {
-  let context = contexts.get(current);
-  if (context === undefined) {
-    context = createSecureContext(secureContextOptions(current, place.limits));
-    contexts.set(current, context);
-  }
-  return context;
+  return contexts.getOrInsertComputed(current, () => createSecureContext(secureContextOptions(current, place.limits)));
 }

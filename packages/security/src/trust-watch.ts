@@ -65,8 +65,7 @@ export class TrustWatch {
     // Without authorities of its own, a process trusts those that Node comes with.
     if (chain.length === 0 || this.#authorities.length === 0) return;
     const name = chain.map(({ fingerprint256 }) => fingerprint256).join();
-    const peer = this.#peers.get(name) ?? peerOf(chain, this.#authorities);
-    this.#peers.set(name, peer);
+    const peer = this.#peers.getOrInsertComputed(name, () => peerOf(chain, this.#authorities));
     peer.sockets.add(socket);
     socket.once('close', () => {
       peer.sockets.delete(socket);

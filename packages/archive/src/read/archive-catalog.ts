@@ -88,9 +88,7 @@ export class ArchiveCatalog {
   }
 
   noteMissing(name: string): BackupError {
-    const error = this.damage.get(name) ?? missingFile({ name, url: this.files.url });
-    this.damage.set(name, error);
-    return error;
+    return this.damage.getOrInsertComputed(name, () => missingFile({ name, url: this.files.url }));
   }
 
   /** Why a full backup serves no time at all, if that is known without reading it. */

@@ -28,9 +28,7 @@ export class DecidedRawKeys {
   }
 
   #of(family: string): Decided {
-    const decided = this.#byFamily.get(family) ?? { keys: new KeySet(), ranges: [] };
-    this.#byFamily.set(family, decided);
-    return decided;
+    return this.#byFamily.getOrInsertComputed(family, () => ({ keys: new KeySet(), ranges: [] }));
   }
 }
 

@@ -65,8 +65,7 @@ export class MomentRecords {
   }
 
   readonly add = (family: string, key: Uint8Array, value: Uint8Array): void => {
-    const page = this.#open.get(family) ?? { pairs: [], bytes: 0 };
-    this.#open.set(family, page);
+    const page = this.#open.getOrInsertComputed(family, () => ({ pairs: [], bytes: 0 }));
     page.pairs.push({ key, value });
     page.bytes += key.length + value.length;
     if (page.bytes >= pageBytes) this.#close(family);

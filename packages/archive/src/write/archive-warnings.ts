@@ -89,8 +89,7 @@ export class ArchiveWarnings {
   }
 
   #isNews(task: Failure['task'] | 'lag', cause: string): boolean {
-    const causes = this.#told.get(task) ?? new Set();
-    this.#told.set(task, causes);
+    const causes = this.#told.getOrInsertComputed(task, () => new Set());
     return causes.size < causes.add(cause).size;
   }
 }

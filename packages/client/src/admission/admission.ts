@@ -363,8 +363,7 @@ export class Admission {
       if (destination === undefined || !this.#isStuck(destination)) return waiter;
       // The stuck writes of a region that serves stand in line for hot keys, which a lone write to another key does not need.
       if (this.workload.isServing(destination) && this.#isLone(waiter)) return waiter;
-      const behind = this.#behindStuck.get(destination) ?? new Line();
-      this.#behindStuck.set(destination, behind);
+      const behind = this.#behindStuck.getOrInsertComputed(destination, () => new Line());
       this.#queue.putBehindStuck(waiter, behind, destination);
     }
     return undefined;

@@ -123,10 +123,7 @@ export class WaitQueue<Call> {
     backlog.leave(weight, false);
     let group = this.#turnedAway.at(-1);
     if (group?.errors !== errors || group.timeoutMs !== timeoutMs) {
-      let reject!: TurnedAway['reject'];
-      const refusal = new Promise<never>((_, fail) => {
-        reject = fail;
-      });
+      const { promise: refusal, reject } = Promise.withResolvers<never>();
       group = { end: 'shed', errors, timeoutMs, calls: 0, refusal, reject };
       this.#turnedAway.push(group);
       this.#turnAwayTimer ??= this.#options.runtime.timers.after(turnAwayMs, () => this.#refuseTurnedAway());

@@ -39,11 +39,7 @@ export class CallSubject {
 
   /** See `CallObserver.call`. */
   call(name: string, plan: CallPlan, method: Method, target: unknown, args: readonly unknown[]): unknown {
-    let operation = this.#operations.get(name);
-    if (operation === undefined) {
-      operation = this.#observer.operation(name, this.#place);
-      this.#operations.set(name, operation);
-    }
+    const operation = this.#operations.getOrInsertComputed(name, () => this.#observer.operation(name, this.#place));
     if (operation === null) return Reflect.apply(method, target, args);
     return this.#observer.call(operation, plan, method, target, args);
   }

@@ -34,8 +34,7 @@ export class UpdateLines {
 
   join(key: Uint8Array): UpdatePlace {
     const name = keyText(key);
-    const line = this.#lines.get(name) ?? { joined: 0, present: 0, last: undefined };
-    this.#lines.set(name, line);
+    const line = this.#lines.getOrInsertComputed(name, () => ({ joined: 0, present: 0, last: undefined }));
     line.present += 1;
     line.joined += 1;
     const number = line.joined;

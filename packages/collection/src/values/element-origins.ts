@@ -21,9 +21,7 @@ export function originsOf(before: readonly unknown[], after: readonly unknown[])
     const groupOf = (element: unknown) => {
       const fields = isPlainObject(element) ? shared.map((name) => element[name]) : [element];
       const look = lookOf(fields.map((field) => counts(field) && field));
-      const group = groups.get(look) ?? { from: [], to: [] };
-      groups.set(look, group);
-      return group;
+      return groups.getOrInsertComputed(look, () => ({ from: [], to: [] }));
     };
     for (const [at, element] of before.entries()) if (!taken.has(at)) groupOf(element).from.push(at);
     for (const [at, element] of after.entries()) if (origins[at] === undefined) groupOf(element).to.push(at);

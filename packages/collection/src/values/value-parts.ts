@@ -45,8 +45,7 @@ export function storedPartsOf(stored: unknown): (path: Path, part: unknown) => b
     if (part === undefined) return false;
     if (isDeepStrictEqual(part, partAt(stored, path))) return true;
     const name = placeOf(path);
-    const parts = known.get(name) ?? new Set(partsAt(path));
-    known.set(name, parts);
+    const parts = known.getOrInsertComputed(name, () => new Set(partsAt(path)));
     return typeof part === 'object' ? [...parts].some((one) => isDeepStrictEqual(one, part)) : parts.has(part);
   };
 }

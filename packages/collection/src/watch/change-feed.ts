@@ -142,8 +142,10 @@ export class ChangeFeeds {
     const ranges = [range, ...further];
     const bounds = ranges.map(({ end, start }) => `${start.length} ${end.length} ${keyText(start)}${keyText(end)}`);
     const name = `${withPrevious} ${bounds.join('')}`;
-    const feed = this.#feeds.get(name) ?? new ChangeFeed(this.#deps, { ranges, withPrevious }, this.#streams);
-    this.#feeds.set(name, feed);
+    const feed = this.#feeds.getOrInsertComputed(
+      name,
+      () => new ChangeFeed(this.#deps, { ranges, withPrevious }, this.#streams),
+    );
     feed.watchers += 1;
     const leave = (): void => {
       feed.watchers -= 1;

@@ -214,8 +214,7 @@ export class FeedStream {
       return;
     }
     if (subscription.source === undefined) {
-      const source = this.#sources.get(sourceId) ?? sourceOf(sourceId);
-      this.#sources.set(sourceId, source);
+      const source = this.#sources.getOrInsertComputed(sourceId, () => sourceOf(sourceId));
       source.subscriptions += 1;
       subscription.source = source;
       subscription.stay(0n, 0);

@@ -248,8 +248,7 @@ export class PushedRange implements Subscriber {
           this.wake();
         });
     }
-    const waiter = this.#waiting.get(watcher) ?? newWaiter();
-    this.#waiting.set(watcher, waiter);
+    const waiter = this.#waiting.getOrInsertComputed(watcher, () => newWaiter());
     return waiter.woken;
   }
 

@@ -36,8 +36,12 @@ export class TrafficSeries {
   add(samples: readonly flotillapb.TrafficSample[]): void {
     for (const sample of samples) {
       const point = Math.floor(sample.atMs / this.#intervalMs);
-      const slot = this.#slots.get(point) ?? { writes: 0, reads: 0, writeDelays: [], readDelays: [] };
-      this.#slots.set(point, slot);
+      const slot = this.#slots.getOrInsertComputed(point, () => ({
+        writes: 0,
+        reads: 0,
+        writeDelays: [],
+        readDelays: [],
+      }));
       this.#stats.delete(point);
       slot.writes += perSecond(sample.writes, sample);
       slot.reads += perSecond(sample.reads, sample);

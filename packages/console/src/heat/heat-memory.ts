@@ -73,13 +73,13 @@ export class HeatMemory {
   }
 
   #keep(storeId: number, { atMs, regions }: flotillapb.HeatSample): void {
-    const stores = this.#minutes.get(atMs) ?? new Map<number, StoreMinute>();
-    this.#minutes.set(atMs, stores);
-    stores.set(storeId, {
-      ranges: regions.map((region) => this.#rangeOf(region)),
-      keysWritten: regions.map(({ keysWritten }) => keysWritten),
-      keysRead: regions.map(({ keysRead }) => keysRead),
-    });
+    this.#minutes
+      .getOrInsertComputed(atMs, () => new Map<number, StoreMinute>())
+      .set(storeId, {
+        ranges: regions.map((region) => this.#rangeOf(region)),
+        keysWritten: regions.map(({ keysWritten }) => keysWritten),
+        keysRead: regions.map(({ keysRead }) => keysRead),
+      });
     this.#latest.set(storeId, Math.max(atMs, this.#latest.get(storeId) ?? 0));
     this.#changed.add(atMs);
   }

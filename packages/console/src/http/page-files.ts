@@ -28,8 +28,7 @@ export function servePageFiles(app: FastifyInstance, isOfDirectory: boolean): vo
   const contents = new Map<string, Promise<Buffer>>();
   for (const { path, file, type } of files) {
     app.get(path, async (_request, reply) => {
-      const content = contents.get(file) ?? read(file);
-      contents.set(file, content);
+      const content = contents.getOrInsertComputed(file, () => read(file));
       content.catch(() => contents.delete(file));
       return reply
         .headers(pageHeaders)

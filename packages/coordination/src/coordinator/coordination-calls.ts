@@ -41,8 +41,7 @@ export class CoordinationCalls {
    * @param kind Whether the call leaves the process, for the span.
    */
   observe<T>(name: string, kind: keyof typeof plans, call: () => Promise<T>): Promise<T> {
-    const operation = this.#operations.get(name) ?? this.#observer.operation(name, {});
-    this.#operations.set(name, operation);
+    const operation = this.#operations.getOrInsertComputed(name, () => this.#observer.operation(name, {}));
     return this.#observer.call(operation, plans[kind], call, undefined, noArguments) as Promise<T>;
   }
 

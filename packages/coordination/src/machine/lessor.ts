@@ -146,9 +146,7 @@ export class Lessor implements LeaseObserver {
 
   #lookLater(timed: TimedLease): void {
     const step = Math.min(Math.max(stepOf(timed.deadlineMs), this.#nextStep), this.#nextStep + maxStepsAhead);
-    const others = this.#steps.get(step);
-    if (others === undefined) this.#steps.set(step, [timed]);
-    else others.push(timed);
+    this.#steps.getOrInsert(step, []).push(timed);
   }
 
   #look(timed: TimedLease): void {

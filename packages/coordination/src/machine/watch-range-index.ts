@@ -14,8 +14,7 @@ export class WatchRangeIndex {
     const { start, end } = group.range;
     if (end === undefined) addTo(this.#keys, start, group);
     else if (isPrefix(group.range)) {
-      const prefixes = this.#prefixes.get(start.length) ?? new Map<KeyText, Set<WatchGroup>>();
-      this.#prefixes.set(start.length, prefixes);
+      const prefixes = this.#prefixes.getOrInsertComputed(start.length, () => new Map<KeyText, Set<WatchGroup>>());
       addTo(prefixes, start, group);
     } else this.#others.add(group);
   }
@@ -49,8 +48,7 @@ function isPrefix({ start, end }: TextRange): boolean {
 }
 
 function addTo(map: Map<KeyText, Set<WatchGroup>>, key: KeyText, group: WatchGroup): void {
-  const groups = map.get(key) ?? new Set();
-  map.set(key, groups);
+  const groups = map.getOrInsertComputed(key, () => new Set());
   groups.add(group);
 }
 

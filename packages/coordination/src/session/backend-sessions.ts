@@ -15,10 +15,9 @@ const byBackend = new WeakMap<CoordinationBackend, BackendSessions>();
 
 /** The first call for a backend decides on its `waits`. */
 export function sessionsOf(backend: CoordinationBackend, runtime: Runtime, waits?: CloseWaits): BackendSessions {
-  let sessions = byBackend.get(backend);
-  if (sessions === undefined) {
-    sessions = { waits: waits ?? new CloseWaits(runtime), unrevoked: new Set(), closed: new AbortController() };
-    byBackend.set(backend, sessions);
-  }
-  return sessions;
+  return byBackend.getOrInsertComputed(backend, () => ({
+    waits: waits ?? new CloseWaits(runtime),
+    unrevoked: new Set(),
+    closed: new AbortController(),
+  }));
 }

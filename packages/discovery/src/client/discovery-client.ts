@@ -228,11 +228,10 @@ class HttpDiscoveryClient implements DiscoveryClient {
   async choose(name: string, options: RegistryCallOptions = {}): Promise<DiscoveredInstance | undefined> {
     checkOptionsOf.choose(options);
     this.#checkOpen();
-    let chooser = this.#choosers.get(name);
-    if (chooser === undefined) {
-      chooser = { ...this.#feeds.use(name), picker: this.#zonePicker(name) };
-      this.#choosers.set(name, chooser);
-    }
+    const chooser = this.#choosers.getOrInsertComputed(name, () => ({
+      ...this.#feeds.use(name),
+      picker: this.#zonePicker(name),
+    }));
     const { feed, picker } = chooser;
     await this.#load(feed, options.signal);
     const members = feed.instances.filter(isServing).map((instance) => ({ instance, outstanding: 0 }));

@@ -144,12 +144,7 @@ export class PollDesk {
     }
     if (isSingle && missing.length > 0) return missingApp;
     const key = JSON.stringify([env, zone, isSingle, newer.map(({ appid, known }) => [appid, String(known)]), missing]);
-    let answer = answers.get(key);
-    if (answer === undefined) {
-      answer = this.#answerWith(request, newer, missing);
-      answers.set(key, answer);
-    }
-    return answer;
+    return answers.getOrInsertComputed(key, () => this.#answerWith(request, newer, missing));
   }
 
   #answerWith(request: PollRequest, newer: readonly PolledApp[], missing: readonly string[]): Answer {

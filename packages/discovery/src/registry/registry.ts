@@ -309,11 +309,7 @@ export class Registry {
       app.schedule = this.#schedules.get(key);
       this.#apps.set(key, app);
     }
-    let within = app.zones.get(zone);
-    if (within === undefined) {
-      within = new AppZone(zone, stamp);
-      app.zones.set(zone, within);
-    }
+    const within = app.zones.getOrInsertComputed(zone, () => new AppZone(zone, stamp));
     // The names of app and zone are shared by all instances of them.
     const record = { ...instance, env: app.env, appid: app.appid, zone: within.zone, changedAt: stamp };
     if (!within.instances.has(hostname)) {

@@ -123,9 +123,7 @@ const instancesPerPiece = 500;
 export function* everythingBody(apps: Iterable<App>): Iterable<string> {
   const byAppid = new Map<string, App[]>();
   for (const app of apps) {
-    const sharing = byAppid.get(app.appid);
-    if (sharing === undefined) byAppid.set(app.appid, [app]);
-    else sharing.push(app);
+    byAppid.getOrInsert(app.appid, []).push(app);
   }
   let piece = '{"code":0,"message":"0","ttl":1,"data":{';
   let pending = 0;

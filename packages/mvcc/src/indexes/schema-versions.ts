@@ -158,12 +158,7 @@ export class SchemaVersions {
 
   #schemasOf(view: RegionView): RegionSchemas {
     const memory = this.#steps.knowledge.memory(view);
-    let schemas = this.#regions.get(memory);
-    if (schemas === undefined) {
-      schemas = { known: new Map(), learning: undefined };
-      this.#regions.set(memory, schemas);
-    }
-    return schemas;
+    return this.#regions.getOrInsertComputed(memory, () => ({ known: new Map(), learning: undefined }));
   }
 
   /** Whether the view shows the catalog of a collection that has keys in the region. */

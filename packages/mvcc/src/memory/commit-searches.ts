@@ -56,9 +56,7 @@ export class CommitSearches {
     const byKey = new Map<string, CommitQuestion[]>();
     for (const question of questions) {
       if (this.answer(question) !== undefined) continue;
-      const others = byKey.get(question.keyId);
-      if (others === undefined) byKey.set(question.keyId, [question]);
-      else others.push(question);
+      byKey.getOrInsert(question.keyId, []).push(question);
     }
     for (const ofKey of byKey.values()) await this.#searchKey(snapshot, ofKey);
   }

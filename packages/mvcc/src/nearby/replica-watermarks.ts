@@ -113,10 +113,7 @@ export class ReplicaWatermarks {
   /** Resolves when `usableIn` or `isStuck` may have changed. A round must be wanted, under way or pending. */
   news(): Promise<void> {
     if (this.#news !== undefined) return this.#news.promise;
-    let resolve!: () => void;
-    const promise = new Promise<void>((given) => {
-      resolve = given;
-    });
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#news = { promise, resolve };
     if (this.#pending.length > 0) this.#parts.runtime.timers.after(applyPollMs, () => this.#tell());
     return promise;

@@ -134,8 +134,10 @@ export class ComparisonSchedule {
   }
 
   #turnOf(regionId: number): Turn {
-    const turn = this.#turns.get(regionId) ?? { dueTick: this.#tick + this.#firstTicks, attempts: 0, begunTick: 0 };
-    this.#turns.set(regionId, turn);
-    return turn;
+    return this.#turns.getOrInsertComputed(regionId, () => ({
+      dueTick: this.#tick + this.#firstTicks,
+      attempts: 0,
+      begunTick: 0,
+    }));
   }
 }

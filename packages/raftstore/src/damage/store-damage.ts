@@ -74,12 +74,7 @@ export class StoreDamage {
     const damage = this.#integrity?.damage;
     if (damage === undefined || damage.length === 0 || region.peers.length === 0) return false;
     if (damage !== this.#answeredFor) [this.#answers, this.#answeredFor] = [new WeakMap(), damage];
-    let answer = this.#answers.get(region);
-    if (answer === undefined) {
-      answer = this.#overlaps(dataRanges(region.startKey, region.endKey));
-      this.#answers.set(region, answer);
-    }
-    return answer;
+    return this.#answers.getOrInsertComputed(region, () => this.#overlaps(dataRanges(region.startKey, region.endKey)));
   }
 
   /**

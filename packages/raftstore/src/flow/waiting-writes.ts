@@ -53,9 +53,8 @@ export class WaitingWrites {
       write.pass();
       return false;
     }
-    const writes = this.#lanes.get(lane) ?? [];
+    const writes = this.#lanes.getOrInsert(lane, []);
     writes.push({ ...write, sinceMs: nowMs });
-    this.#lanes.set(lane, writes);
     this.#bytes += write.bytes;
     this.#arm();
     return true;

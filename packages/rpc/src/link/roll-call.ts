@@ -123,10 +123,7 @@ export class RollCall {
 }
 
 function awaitAnswer(): Answer {
-  let resolve!: () => void;
-  const promise = new Promise<void>((given) => {
-    resolve = given;
-  });
+  const { promise, resolve } = Promise.withResolvers<void>();
   return { promise, resolve };
 }
 

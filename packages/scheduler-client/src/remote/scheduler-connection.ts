@@ -284,9 +284,7 @@ export class SchedulerConnection {
   }
 
   #connectionTo(address: string): Connection {
-    const connection = this.#connections.get(address) ?? this.connect(address);
-    this.#connections.set(address, connection);
-    return connection;
+    return this.#connections.getOrInsertComputed(address, () => this.connect(address));
   }
 
   #stopError(signal: AbortSignal | undefined, cause: unknown): SchedulerError {

@@ -114,12 +114,11 @@ export class MemberLags {
 
   #follow({ id, match }: ProgressStatus, { commit, lastIndex }: Status): void {
     const { tickMs } = this.#options;
-    const follower = this.#followers.get(id) ?? {
+    const follower = this.#followers.getOrInsertComputed(id, () => ({
       appended: new Lag(),
       committed: new Lag(),
       worst: { ms: 0, atMs: 0 },
-    };
-    this.#followers.set(id, follower);
+    }));
     follower.appended.tick(match, lastIndex, tickMs);
     follower.committed.tick(match, commit, tickMs);
     const { ms } = follower.appended;

@@ -216,8 +216,7 @@ export function withPeerIds(steps: readonly OperatorStep[], takeId: () => number
   const ids = new Map<number, number>();
   const identified = (peer: metapb.Peer): metapb.Peer => {
     if (peer.id !== 0) return peer;
-    const id = ids.get(peer.storeId) ?? takeId();
-    ids.set(peer.storeId, id);
+    const id = ids.getOrInsertComputed(peer.storeId, () => takeId());
     return { ...peer, id };
   };
   return steps.map((step) => {

@@ -167,12 +167,7 @@ export class RegionTable {
   }
 
   #regionsOf(storeId: number): StoreRegions {
-    let regions = this.#stores.get(storeId);
-    if (regions === undefined) {
-      regions = new StoreRegions(storeId, this);
-      this.#stores.set(storeId, regions);
-    }
-    return regions;
+    return this.#stores.getOrInsertComputed(storeId, () => new StoreRegions(storeId, this));
   }
 }
 

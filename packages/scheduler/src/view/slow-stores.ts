@@ -46,14 +46,13 @@ export class SlowStores {
   /** Takes in the latencies of a store's heartbeat. While `isLoadBalanced`, a busy store is relieved by its load, and is judged warily here. */
   observe({ storeId, opLatencies }: schedulerpb.StoreStats, isLoadBalanced = false): void {
     if (opLatencies.length === 0) return;
-    const latencies = this.#stores.get(storeId) ?? {
+    const latencies = this.#stores.getOrInsertComputed(storeId, () => ({
       means: new Map(),
       reportedAtMs: 0,
       isSlow: false,
       contrary: 0,
       reports: 0,
-    };
-    this.#stores.set(storeId, latencies);
+    }));
     latencies.reportedAtMs = this.#clock.monotonicMs();
     for (const { key, value } of opLatencies)
       latencies.means.set(key, ((latencies.means.get(key) ?? value) + value) / 2);

@@ -21,8 +21,7 @@ export class HoldQuota {
   /** Counts a record that is about to be written. @throws {RequestError} with code `invalidArgument` for one too many. */
   take(user: string, { key, value }: kvrpcpb.RawPutRequest): void {
     const nowMs = this.#nowMs();
-    const holds = this.#users.get(user) ?? new Map<string, number>();
-    this.#users.set(user, holds);
+    const holds = this.#users.getOrInsertComputed(user, () => new Map<string, number>());
     for (const [name, untilMs] of holds) if (untilMs < nowMs) holds.delete(name);
     const name = keyText(key);
     if (holds.size >= maxHoldsPerUser && !holds.has(name)) {

@@ -208,9 +208,7 @@ export function openAdmissionController(
   runtime: ControllerRuntime,
   rules?: AdmissionRules,
 ): AdmissionController {
-  const admission = controllers.get(store) ?? new AdmissionController(runtime, rules);
-  controllers.set(store, admission);
-  return admission;
+  return controllers.getOrInsertComputed(store, () => new AdmissionController(runtime, rules));
 }
 
 /** The admission controller of a store, if one has been opened. */

@@ -60,9 +60,7 @@ function keysOf(seconds: readonly Second[]): flotillapb.KeyLoad[] {
 }
 
 function rowOf<Row>(rows: Map<string, Row>, id: string, make: () => Row): Row {
-  const row = rows.get(id) ?? make();
-  rows.set(id, row);
-  return row;
+  return rows.getOrInsertComputed(id, () => make());
 }
 
 /** The rows with the largest share of the calls, of the bytes or of the time, and the sum of the others. */

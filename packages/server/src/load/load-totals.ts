@@ -80,9 +80,7 @@ export class LoadTotals {
   }
 
   #plainOf(kind: string): SpaceTotal {
-    const total = this.#plain.get(kind) ?? { kind, collection: '', tally: new Tally() };
-    this.#plain.set(kind, total);
-    return total;
+    return this.#plain.getOrInsertComputed(kind, () => ({ kind, collection: '', tally: new Tally() }));
   }
 }
 

@@ -46,12 +46,7 @@ export function registerCallMetrics(registry: Registry): CallObserver {
     [...methods.values()].flatMap((stats) => valuesOf(name, stats)),
   );
   return (path, statusCode, durationMs, answer) => {
-    let stats = methods.get(path);
-    if (stats === undefined) {
-      stats = new MethodStats(path);
-      methods.set(path, stats);
-    }
-    stats.add(statusCode || codeOfAnswer(answer), durationMs);
+    methods.getOrInsertComputed(path, () => new MethodStats(path)).add(statusCode || codeOfAnswer(answer), durationMs);
   };
 }
 

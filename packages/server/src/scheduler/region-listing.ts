@@ -19,8 +19,7 @@ const sessions = new WeakMap<object, number>();
 /** One region, a page of regions, or the regions that have changed. */
 export function listRegions(core: SchedulerCore, request: flotillapb.ListRegionsRequest, atMs: number): RegionListing {
   const changes = core.regionChanges;
-  const session = sessions.get(changes) ?? randomInt(2 ** 47);
-  sessions.set(changes, session);
+  const session = sessions.getOrInsertComputed(changes, () => randomInt(2 ** 47));
   const since = request.changedSince;
   if (since === undefined)
     return { regions: regionsOf(core, request), cursor: { session, position: changes.end, atMs }, hasMore: false };

@@ -21,8 +21,11 @@ export function checkFencing(events: Iterable<FencingEvent>): Verdict {
   let steps = 0;
   for (const event of events) {
     steps += 1;
-    const fence = fences.get(event.lock) ?? { granted: new Set<bigint>(), lastGranted: -1n, highestAccepted: -1n };
-    fences.set(event.lock, fence);
+    const fence = fences.getOrInsertComputed(event.lock, () => ({
+      granted: new Set<bigint>(),
+      lastGranted: -1n,
+      highestAccepted: -1n,
+    }));
     const complaint = complaintAbout(event, fence);
     if (complaint !== undefined) {
       return verdictOf('fencing', steps, plainViolation(`lock ${JSON.stringify(event.lock)}: ${complaint}`));

@@ -17,8 +17,7 @@ export function checkMembership(observations: Iterable<MembershipObservation>): 
   let steps = 0;
   for (const { regionId, confVer, peers } of observations) {
     steps += 1;
-    const versions = regions.get(regionId) ?? new Map<number, readonly string[]>();
-    regions.set(regionId, versions);
+    const versions = regions.getOrInsertComputed(regionId, () => new Map<number, readonly string[]>());
     const known = versions.get(confVer);
     if (known !== undefined && changesBetween(known, peers) > 0) {
       const message = `region ${regionId} has two memberships at conf_ver ${confVer}: ${known} and ${peers}`;

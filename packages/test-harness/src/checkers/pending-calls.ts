@@ -33,9 +33,7 @@ export class PendingCalls {
     const { move } = call;
     if (move.type === 'swap') this.#expectedByUnknown.add(move.expected);
     if (move.type === 'write' || move.type === 'swap') {
-      const alike = this.#unknown.get(move.value);
-      if (alike === undefined) this.#unknown.set(move.value, [pending]);
-      else alike.push(pending);
+      this.#unknown.getOrInsert(move.value, []).push(pending);
     }
     return pending;
   }

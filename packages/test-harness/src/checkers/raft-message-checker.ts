@@ -87,8 +87,7 @@ export class RaftMessageChecker {
   #noteVote({ from, term, to, reject }: eraftpb.Message): string | undefined {
     if (reject) return undefined;
     const { votes } = this.#promise(from, term);
-    const candidate = votes.get(term) ?? to;
-    votes.set(term, candidate);
+    const candidate = votes.getOrInsert(term, to);
     return candidate === to ? undefined : `peer ${from} votes for ${candidate} and for ${to} in term ${term}`;
   }
 
@@ -108,8 +107,7 @@ export class RaftMessageChecker {
 
   #noteLeader(regionId: number, { from, term }: eraftpb.Message): string | undefined {
     const { leaders } = this.#sight(regionId);
-    const leader = leaders.get(term) ?? from;
-    leaders.set(term, leader);
+    const leader = leaders.getOrInsert(term, from);
     return leader === from ? undefined : `peers ${leader} and ${from} both lead in term ${term}`;
   }
 

@@ -7,9 +7,7 @@ import type { Operation } from './operation.ts';
 export function partitionByKey(operations: Iterable<Operation>): Map<string, Operation[]> {
   const parts = new Map<string, Operation[]>();
   for (const operation of operations) {
-    const part = parts.get(operation.key);
-    if (part === undefined) parts.set(operation.key, [operation]);
-    else part.push(operation);
+    parts.getOrInsert(operation.key, []).push(operation);
   }
   return parts;
 }

@@ -54,9 +54,7 @@ export function leadingNode(reports: readonly ReportingNode[]): number | undefin
 export function isReplicated(reports: readonly ReportingNode[], replicas: number): boolean {
   const copiesOf = new Map<number, RegionReport[]>();
   for (const report of reports.flatMap(({ status }) => status.regions)) {
-    const copies = copiesOf.get(report.region.id);
-    if (copies === undefined) copiesOf.set(report.region.id, [report]);
-    else copies.push(report);
+    copiesOf.getOrInsert(report.region.id, []).push(report);
   }
   return copiesOf.size > 0 && [...copiesOf.values()].every((copies) => isWhole(copies, replicas));
 }

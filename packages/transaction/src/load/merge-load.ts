@@ -94,9 +94,7 @@ class Sum<Subject> {
 }
 
 function sumOf<Subject>(sums: Map<string, Sum<Subject>>, id: string, subject: Subject): Sum<Subject> {
-  const sum = sums.get(id) ?? new Sum(subject);
-  sums.set(id, sum);
-  return sum;
+  return sums.getOrInsertComputed(id, () => new Sum(subject));
 }
 
 function sorted<Subject>(sums: Map<string, Sum<Subject>>, order: LoadOrder): [Subject, LoadStats][] {

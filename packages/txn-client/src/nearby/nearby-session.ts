@@ -14,11 +14,9 @@ const sessions = new WeakMap<RegionDirectory, NearbySession>();
 
 /** The clients that share routes share a session, as the clients of one `Database` for texts and for bytes do. */
 export function sessionOf(directory: RegionDirectory): NearbySession {
-  const session = sessions.get(directory) ?? {
+  return sessions.getOrInsertComputed(directory, () => ({
     floor: new ReadFloor(),
     watermarks: new KnownWatermarks(),
     distances: new StoreDistances(),
-  };
-  sessions.set(directory, session);
-  return session;
+  }));
 }

@@ -101,19 +101,14 @@ export class StoreDistances {
   }
 
   #of(storeId: number): Distance {
-    let store = this.#stores.get(storeId);
-    if (store === undefined) {
-      store = {
-        leastMs: Number.MAX_SAFE_INTEGER,
-        usualMs: Number.MAX_SAFE_INTEGER,
-        samples: 0,
-        isDoubted: false,
-        isBeingProbed: false,
-        probedAtMs: Number.NEGATIVE_INFINITY,
-        passedOver: 0,
-      };
-      this.#stores.set(storeId, store);
-    }
-    return store;
+    return this.#stores.getOrInsertComputed(storeId, () => ({
+      leastMs: Number.MAX_SAFE_INTEGER,
+      usualMs: Number.MAX_SAFE_INTEGER,
+      samples: 0,
+      isDoubted: false,
+      isBeingProbed: false,
+      probedAtMs: Number.NEGATIVE_INFINITY,
+      passedOver: 0,
+    }));
   }
 }
