@@ -4,7 +4,7 @@
 // On Linux it takes a socket name too, which keeps out processes that cannot take a `flock`.
 // On Windows LevelDB opens LOCK without sharing, which has neither fault.
 //
-// Node has no call for `flock`. Rejected: the package fs-native-extensions, which has no binary for Alpine and crashes Node 20.
+// Node has no call for `flock`. Rejected: `node:ffi`, which prints a warning, and fs-native-extensions, which has no binary for Alpine.
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, constants, existsSync, fstatSync, mkdtempSync, openSync, rmSync, symlinkSync } from 'node:fs';
@@ -25,9 +25,6 @@ const flockCommands = ['/usr/bin/flock', '/bin/flock'];
 const openLocked = 0x20;
 const openLocksPlatforms = ['darwin', 'freebsd', 'netbsd', 'openbsd'];
 
-/** The size of `sun_path` on Linux. */
-const socketNameBytes = 108;
-
 /** Releases a lock. */
 export type Unlock = () => void;
 
@@ -38,15 +35,15 @@ export type Unlock = () => void;
  */
 export async function lockDirectory(path: string, commands: readonly string[] = flockCommands): Promise<Unlock> {
   const descriptor = openLockFile(path);
-  let releaseNames: Unlock | undefined;
+  let releaseName: Unlock | undefined;
   const unlock = (): void => {
-    releaseNames?.();
+    releaseName?.();
     closeSync(descriptor);
   };
   try {
     if (process.platform === 'linux') {
       lockByCommand(descriptor, path, commands);
-      releaseNames = await takeSocketNames(descriptor, path);
+      releaseName = await takeSocketName(descriptor, path);
     }
     if (await isLockedByLevel(path)) throw inUse(path);
     return unlock;
@@ -99,37 +96,23 @@ function runFlock(descriptor: number, commands: readonly string[]) {
       encoding: 'utf8',
     });
   } catch {
-    // The permissions of Node and Deno may forbid other programs.
+    // Node's permissions may forbid other programs.
     return undefined;
   }
 }
 
 /**
- * Takes a name in the abstract socket namespace, which the kernel gives to one socket at a time, within one network namespace. Node 20
- * pads a name with zeros and later versions do not, so the padded name is the lock. Earlier versions of the engine hold the short one.
+ * Takes a name in the abstract socket namespace, which the kernel gives to one socket at a time, within one network namespace. A sandbox
+ * that allows no sockets leaves the database with the other locks.
  */
-async function takeSocketNames(descriptor: number, path: string): Promise<Unlock> {
+async function takeSocketName(descriptor: number, path: string): Promise<Unlock> {
   const { dev, ino } = fstatSync(descriptor, { bigint: true });
   const name = `\0flotilla-lock-${dev}-${ino}`;
-  const releaseShort = await takeSocketName(name);
-  if (releaseShort === undefined) throw inUse(path);
-  const padded = name.padEnd(socketNameBytes, '\0');
-  const releasePadded = await takeSocketName(padded);
-  if (releasePadded !== undefined) return () => void [releasePadded(), releaseShort()];
-  // Where Node pads, both are one name, which this process has just taken.
-  releaseShort();
-  const release = await takeSocketName(padded);
-  if (release === undefined) throw inUse(path);
-  return release;
-}
-
-/** `undefined` if the name is taken. A sandbox that allows no sockets leaves the database with the other locks. */
-async function takeSocketName(name: string): Promise<Unlock | undefined> {
   const server = createServer((connection) => connection.destroy()).unref();
   try {
     await once(server.listen({ path: name, exclusive: true }), 'listening');
   } catch (error) {
-    if (hasCode(error, 'EADDRINUSE')) return undefined;
+    if (hasCode(error, 'EADDRINUSE')) throw inUse(path);
   }
   return () => void server.close();
 }

@@ -1,6 +1,5 @@
 export { prefixEnd } from '@flotilla/region';
 export { compareBytes } from './byte-order.ts';
-export { crc32c } from './checksum.ts';
 export { ClassicLevelEngine, type ClassicLevelOptions, openClassicLevelEngine } from './classic-level-engine.ts';
 export { CorruptedRecordError, type RecordDamage, type RecordKind } from './corrupted-record-error.ts';
 export { isDatabaseFile } from './database-files.ts';

@@ -1,6 +1,5 @@
 import { isMainThread } from 'node:worker_threads';
 import { notLoadedError } from '@flotilla/runtime';
-import { crc32c } from '@node-rs/crc32';
 import { ClassicLevel } from 'classic-level';
 import { EngineError } from './engine-error.ts';
 import { gateCalls } from './gated-calls.ts';
@@ -18,7 +17,7 @@ export type ByteLevel = ClassicLevel<Uint8Array, Uint8Array>;
 
 /** A database opens by itself in the turn after it is made, so that it is made with all options. */
 export async function openLevel(path: string, options: Partial<LevelOptions>): Promise<ByteLevel> {
-  requireAddons();
+  requireAddon();
   const encodings = { keyEncoding: 'view', valueEncoding: 'view' } as const;
   const level: ByteLevel = new ClassicLevel(path, { ...encodings, ...options, multithreading: true });
   if (!isMainThread) gateCalls(level);
@@ -27,10 +26,9 @@ export async function openLevel(path: string, options: Partial<LevelOptions>): P
 }
 
 /** The package loads its addons at their first use. One that is missing has to fail the opening, and not a write. */
-function requireAddons(): void {
+function requireAddon(): void {
   try {
     if (typeof ClassicLevel !== 'function') throw new Error('classic-level is empty');
-    crc32c('');
   } catch (cause) {
     const { message } = notLoadedError("the storage engine's native addon", cause);
     throw new EngineError('engineIo', message, undefined, { cause });

@@ -1,7 +1,7 @@
 // A record of a store's own, in either database: four bytes of CRC32C (Castagnoli), big-endian, then the payload. The checksum
 // covers the record's key, and so region and index, before the payload: a record that is intact but in another's place is found
 // too. LevelDB under classic-level does not report flipped bits by itself.
-import { crc32c } from './checksum.ts';
+import { crc32c } from '@flotilla/runtime';
 
 const checksumLength = 4;
 

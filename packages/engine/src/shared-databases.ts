@@ -66,9 +66,7 @@ export function watchThreads(onEnd: (threadId: number) => void): ThreadWatch {
   const channel = new BroadcastChannel(endsChannel);
   channel.onmessage = (event) => onEnd((event as { data: number }).data);
   channel.unref();
-  // Deno's `receiveMessageOnPort` refuses a broadcast channel, so there only `onmessage` reports that a thread has ended.
-  const receive = (): number | undefined =>
-    'deno' in process.versions ? undefined : receiveMessageOnPort(channel as never)?.message;
+  const receive = (): number | undefined => receiveMessageOnPort(channel as never)?.message;
   return {
     catchUp: () => {
       for (let ended = receive(); ended !== undefined; ended = receive()) onEnd(ended);

@@ -99,13 +99,10 @@ describe.runIf(process.platform === 'linux')('the lock', () => {
     await expect(lockDirectory(path, [])).rejects.toMatchObject(locked);
   });
 
-  test.each([
-    ['Node 20, which pads it', 108],
-    ['this version of Node', 0],
-  ])('respects the socket name that an earlier version holds on %s', async (_, bytes) => {
+  test('respects the socket name that release 0.8 holds', async () => {
     (await lockDirectory(path))();
     const { dev, ino } = await stat(join(path, 'LAST-SAFE-MANIFEST.lock'), { bigint: true });
-    const holder = createServer().listen(`\0flotilla-lock-${dev}-${ino}`.padEnd(bytes, '\0'));
+    const holder = createServer().listen(`\0flotilla-lock-${dev}-${ino}`);
     await once(holder, 'listening');
     await expect(lockDirectory(path)).rejects.toMatchObject(locked);
     holder.close();

@@ -164,7 +164,7 @@ test('a thread keeps its program alive while it reads, and no longer', async () 
 test('a bundled program reads long pushdown scans itself', async () => {
   const { outputFiles } = await build({
     stdin: { contents: await countingProgram(), resolveDir: import.meta.dirname },
-    ...{ bundle: true, write: false, platform: 'node', format: 'esm', external: ['classic-level', '@node-rs/crc32'] },
+    ...{ bundle: true, write: false, platform: 'node', format: 'esm', external: ['classic-level'] },
     banner: {
       js: "import { createRequire as requireOf } from 'node:module'; const require = requireOf(import.meta.url);",
     },

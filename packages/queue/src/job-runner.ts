@@ -283,7 +283,6 @@ export class JobRunner<Value> {
     const { claim: pickup } = attempt.held;
     attempt.hasEnded = true;
     attempt.timer?.cancel();
-    this.#context.leave();
     if (this.#running.delete(pickup)) this.#outcomes.set(pickup, outcome);
     this.#prefetcher.noteJob(this.#deps.clock.localMs() - attempt.startMs);
     this.#fillSlots();

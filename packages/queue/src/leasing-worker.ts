@@ -192,7 +192,6 @@ export class LeasingWorker<Value> implements ClientWorker {
     for (let failures = 0; ;) {
       // The jobs that end in this turn share the round.
       await nextTurn(timers);
-      HandlerContext.rest();
       const isOver = this.#isClosing && !this.#runner.hasHandlers;
       if (isOver && !this.#mustWrite) break;
       if (!this.#mustWrite && (this.#isClosing || !this.#mayFindJobs || this.#runner.freeSlots === 0)) {

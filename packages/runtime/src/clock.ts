@@ -20,8 +20,7 @@ let machineDate: DateConstructor | undefined;
 
 /**
  * The clock for times that cross threads. Readings of `systemClock` count from an origin that each thread may have of its own, and
- * `performance.timeOrigin` cannot reconcile them, because it follows the wall clock. On Node all threads read this clock alike; on Bun
- * and Deno they do not, so that a worker thread has to read it through a `ThreadClock`.
+ * `performance.timeOrigin` cannot reconcile them, because it follows the wall clock. All threads read this clock alike.
  *
  * Its wall time is the machine's, because a test that fakes `Date` does so in one thread only.
  */

@@ -11,6 +11,7 @@ export {
   readCheckedFile,
   writeCheckedFile,
 } from './checked-file.ts';
+export { crc32c } from './checksum.ts';
 export { boundedClient, type ClientInfo, clientOf, clientText, noteClient, unknownClient } from './client-info.ts';
 export { type Clock, processClock, systemClock } from './clock.ts';
 export { CloseWaits, type GiveUpReason } from './close-waits.ts';
@@ -81,7 +82,6 @@ export { sleepOn } from './sleep.ts';
 export { StandardLog } from './standard-log.ts';
 export { createSystemRuntime, type SystemRuntimeOptions } from './system-runtime.ts';
 export { createSystemTimers } from './system-timers.ts';
-export { ThreadClock } from './thread-clock.ts';
 export { formatDuration, formatTime, parseDuration, parseTime } from './time-text.ts';
 export { afterContinuations, keepProcessAlive, nextTurn, type TimerHandle, type Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';

@@ -44,20 +44,21 @@ export function parseTime(text: string, nowMs: number): Date {
     if (agoMs > nowMs) throw new RangeError('The duration reaches back beyond the year 1970.');
     return new Date(nowMs - agoMs);
   }
-  const [, day, minute = '00:00', second = ':00', fraction = '', zone] = isoTime.exec(text) ?? [];
+  const [, day, minute = '00:00', second = ':00', fraction = '0', zone] = isoTime.exec(text) ?? [];
   if (day === undefined) {
     throw new RangeError('Expected a time such as 2027-01-05T14:03:00Z, or a duration ago such as 90s, 20m or 1h30m.');
   }
   const local = `${day}T${minute}${second}`;
-  const asUtc = new Date(`${local}.${fraction.padEnd(3, '0').slice(0, 3)}Z`);
-  // `Date` takes 30 February for a day in March.
-  if (Number.isNaN(asUtc.getTime()) || !asUtc.toISOString().startsWith(local)) {
+  // `Temporal` takes a leap second for the second before it.
+  if (second === ':60' || attempt(() => Temporal.PlainDateTime.from(local)) === undefined) {
     throw new RangeError(`The calendar has no ${local}.`);
   }
   if (zone === undefined) {
     throw new RangeError(`The time has no zone. Write ${local}Z for UTC, or add an offset such as +01:00.`);
   }
-  return new Date(asUtc.getTime() - offsetMsOf(zone));
+  const instant = attempt(() => Temporal.Instant.from(`${local}.${fraction}${zone}`));
+  if (instant === undefined) throw new RangeError(`No time zone has the offset ${zone}.`);
+  return new Date(instant.epochMilliseconds);
 }
 
 /** Writes a Unix time in milliseconds as `parseTime` reads it, such as `2027-01-05T14:03:00.000Z`. */
@@ -65,10 +66,10 @@ export function formatTime(timeMs: number): string {
   return new Date(timeMs).toISOString();
 }
 
-function offsetMsOf(zone: string): number {
-  const digits = zone.slice(1).replace(':', '');
-  const hours = Number(digits.slice(0, 2));
-  const minutes = Number(digits.slice(2));
-  if (hours > 23 || minutes > 59) throw new RangeError(`No time zone has the offset ${zone}.`);
-  return (zone.startsWith('-') ? -1 : 1) * (hours * 60 + minutes) * 60_000;
+function attempt<Parsed>(parse: () => Parsed): Parsed | undefined {
+  try {
+    return parse();
+  } catch {
+    return undefined;
+  }
 }

@@ -48,7 +48,7 @@ test('open, a put and close load few modules, and only the libraries of storage'
     'module-error',
     'node-gyp-build',
   ];
-  expect(packages).toEqual(['@node-rs/crc32', 'flotilla', 'rxjs', ...ofLevel].sort());
+  expect(packages).toEqual(['flotilla', 'rxjs', ...ofLevel].sort());
   expect(modules).toBeLessThanOrEqual(96);
   expect(bytes).toBeLessThanOrEqual(5_050_000);
 });

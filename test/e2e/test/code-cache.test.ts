@@ -141,7 +141,7 @@ test('a bundler that does not ask for the condition "module" gets the code too',
     conditions: [],
     platform: 'node',
     format: 'esm',
-    external: ['classic-level', '@node-rs/crc32'],
+    external: ['classic-level'],
     banner: {
       js: "import { createRequire as bundleRequire } from 'node:module'; const require = bundleRequire(import.meta.url);",
     },

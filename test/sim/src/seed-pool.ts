@@ -59,7 +59,7 @@ export async function playSeeds(
   }
 }
 
-/** Node 20 tells only the CPU time of the whole process, so the threads that are at work are charged equal shares of it. */
+/** The threads that are at work are charged equal shares of the process's CPU time. */
 function endEndlessSeeds(threads: ReadonlySet<SeedThread>, seedSeconds: number): NodeJS.Timeout {
   let usedMs = cpuUsedMs();
   return setInterval(() => {

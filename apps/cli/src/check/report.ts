@@ -1,5 +1,4 @@
 import { describeKeyRange } from '@flotilla/engine';
-import { groupBy } from '../group-by.ts';
 import { grouped, sizeText } from '../load/progress.ts';
 import type { Acceptance } from './accept-loss.ts';
 import type { DataDirectory } from './data-directory.ts';
@@ -25,7 +24,7 @@ export function reportLines(report: CheckReport): string[] {
   const format = marker === undefined ? '' : `, format ${marker.format}`;
   const what = kind === undefined ? '' : ` (directory of ${kindNames[kind]}${format})`;
   const lines = [`${path} is ${findings.length === 0 ? 'whole' : 'damaged'}${what}`];
-  for (const [place, same] of groupBy(findings, ({ file, reason }) => `${file}: ${reason}`)) {
+  for (const [place, same] of Map.groupBy(findings, ({ file, reason }) => `${file}: ${reason}`)) {
     lines.push(`  ${place}`, `    affected: ${keysText(same.map(({ keys }) => keys))}`);
   }
   if (exported !== undefined) {
@@ -95,7 +94,7 @@ function doubtLines(doubts: readonly Doubt[]): string[] {
   if (doubts.length === 0) return ['No key is doubtful.'];
   return [
     'These keys may be missing, have an earlier value, or exist again after a delete, and a transaction among them may be incomplete:',
-    ...[...groupBy(doubts, ({ reason }) => reason)].map(
+    ...[...Map.groupBy(doubts, ({ reason }) => reason)].map(
       ([reason, same]) => `  ${keysText(same.map(({ keys }) => keys))} (${reason})`,
     ),
   ];

@@ -15,7 +15,6 @@ import { archiveJson, archiveLine } from '../archive/archive-status.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { findingLines } from '../finding-lines.ts';
-import { groupBy } from '../group-by.ts';
 import { clusterKeyText } from '../key-range-text.ts';
 import { TextTable } from '../text-table.ts';
 import type { ClusterOverview } from './cluster-overview.ts';
@@ -118,8 +117,8 @@ export function overviewOf(
     };
   });
   const peers = regions.flatMap(({ region }) => region.peers);
-  const regionsOn = groupBy(peers, ({ storeId }) => storeId);
-  const leadersOn = groupBy(regionOverviews, ({ leader }) => leader?.storeId);
+  const regionsOn = Map.groupBy(peers, ({ storeId }) => storeId);
+  const leadersOn = Map.groupBy(regionOverviews, ({ leader }) => leader?.storeId);
   const stores = reports.map((report) => ({
     report,
     labels: labelsOfStore(report.store, setLabels?.get(report.store.id)),

@@ -9,7 +9,6 @@ import { firstAborted } from '@flotilla/runtime';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
-import { groupBy } from '../group-by.ts';
 import { TextTable } from '../text-table.ts';
 
 /** Selects the registry and the scope within it. */
@@ -28,7 +27,7 @@ export interface AppsArguments extends RegistryArguments {
 export const apps: Command<AppsArguments> = (context, args) =>
   withOperator(context, args, async (operator) => {
     const shown = (await operator.instances()).filter(({ env }) => args.allEnvs === true || env === args.env);
-    const found = groupBy(shown, ({ env, appid }) => JSON.stringify([env, appid]));
+    const found = Map.groupBy(shown, ({ env, appid }) => JSON.stringify([env, appid]));
     const rows = [...found.values()].map((list) => ({
       env: list[0]?.env ?? '',
       app: list[0]?.appid ?? '',

@@ -3,7 +3,6 @@ import { runBounded } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { type Command, type CommandContext, CommandError, printResult, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { groupBy } from '../group-by.ts';
 import { grouped } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
 import { TextTable } from '../text-table.ts';
@@ -67,7 +66,7 @@ function renderHashes(results: readonly RegionHashes[], terminal: Terminal): str
   const table = new TextTable(terminal, ['region', 'index', 'replicas', 'hash', '']);
   for (const { regionId, index, replicas, verdict } of results) {
     const colour = verdict === 'equal' ? 'green' : verdict === 'different' ? 'red' : 'yellow';
-    for (const [hash, same] of groupBy(replicas, (replica) => replica.hash ?? replica.problem)) {
+    for (const [hash, same] of Map.groupBy(replicas, (replica) => replica.hash ?? replica.problem)) {
       const shown = /^[0-9a-f]{64}$/.test(hash) ? hash.slice(0, 16) : hash;
       const stores = `stores ${same.map(({ peer }) => peer.storeId).join(' ')}`;
       table.push(String(regionId), grouped(index), stores, shown, { text: verdict, style: colour });

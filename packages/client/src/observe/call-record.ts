@@ -1,6 +1,5 @@
 // What one call has done, and where its time went. The record travels in the asynchronous context, so that a wait deep in a client needs
-// no argument to find it. Only a call that is traced, or may be reported as slow, has a record: before Node 24 a storage in use slows down
-// every promise of the process.
+// no argument to find it. Only a call that is traced, or may be reported as slow, has a record.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '@flotilla/runtime';
 

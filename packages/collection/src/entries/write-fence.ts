@@ -14,8 +14,6 @@ interface Scope {
 
 const scopes = new AsyncLocalStorage<readonly Scope[]>();
 const none: readonly Fence[] = [];
-/** The scopes of this process that are not lifted. */
-let activeFences = 0;
 
 /**
  * Runs `work` behind a fence. The fence is lifted when `work` resolves, so that what it has started, such as a worker, goes on. It stays
@@ -27,17 +25,13 @@ export async function withWriteFence(client: Client, fence: Fence, work: () => u
     fence: { key: fence.key, raise: (stored) => (scope.isLifted ? undefined : fence.raise(stored)) },
     isLifted: false,
   };
-  activeFences += 1;
   await scopes.run([...(scopes.getStore() ?? []), scope], work);
   scope.isLifted = true;
-  activeFences -= 1;
-  // Before Node 24, a storage that is in use slows every promise of the process.
-  if (activeFences === 0) scopes.disable();
 }
 
 /** The fences for what the running code writes through a client. */
 export function writeFencesOf({ timestamps }: Client): readonly Fence[] {
-  const current = activeFences === 0 ? undefined : scopes.getStore();
+  const current = scopes.getStore();
   return (
     current?.filter(({ client, isLifted }) => client === timestamps && !isLifted).map(({ fence }) => fence) ?? none
   );
@@ -45,5 +39,5 @@ export function writeFencesOf({ timestamps }: Client): readonly Fence[] {
 
 /** Whether the running code is behind a fence of any client, so that its writes must not share a transaction with those of other callers. */
 export function isBehindFence(): boolean {
-  return activeFences > 0 && scopes.getStore()?.some(({ isLifted }) => !isLifted) === true;
+  return scopes.getStore()?.some(({ isLifted }) => !isLifted) === true;
 }

@@ -1,8 +1,7 @@
 import { appendFile, mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { flotillapb } from '@flotilla/protocol';
-import { type Logger, renameFile } from '@flotilla/runtime';
-import { crc32c } from '@node-rs/crc32';
+import { crc32c, type Logger, renameFile } from '@flotilla/runtime';
 
 /**
  * Keeps samples in two files of a directory, `current` and `previous`: when the first sample of `current` is as old as samples are

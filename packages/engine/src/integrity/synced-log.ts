@@ -7,8 +7,7 @@
 
 import { closeSync, constants, openSync, statSync, writeSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { readIfThereSync } from '@flotilla/runtime';
-import { crc32c } from '../checksum.ts';
+import { crc32c, readIfThereSync } from '@flotilla/runtime';
 import { fileNumbers } from '../level-format/manifest.ts';
 import type { DatabasePaths } from './database-paths.ts';
 

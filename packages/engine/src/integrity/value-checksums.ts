@@ -1,6 +1,6 @@
 // In a database with checksums each value ends with a CRC32C of its key and itself (u32, little-endian). LevelDB reads tables through
 // a memory map, so a table that was verified a moment ago may be damaged now. This checksum is compared at every read.
-import { crc32c } from '../checksum.ts';
+import { crc32c } from '@flotilla/runtime';
 import { rangeOfKey } from '../key-layout.ts';
 import type { Damage } from './damage.ts';
 

@@ -1,4 +1,4 @@
-import { crc32c } from '../checksum.ts';
+import { crc32c } from '@flotilla/runtime';
 
 /** The checksum of bytes as LevelDB stores it: their CRC32C, rotated right by 15 bits, plus a constant. */
 export function maskedChecksum(bytes: Uint8Array): number {

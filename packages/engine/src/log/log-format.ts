@@ -10,7 +10,7 @@
 //
 // A record's first operation deletes the empty key, and its value (6) is the number of the oldest segment that is still needed. So the
 // loss of that segment shows. Records of earlier versions lack this operation, and those versions read it as one without effect.
-import { crc32c } from '../checksum.ts';
+import { crc32c } from '@flotilla/runtime';
 import type { KeyRange } from '../engine.ts';
 import { OperationBatch } from '../write-batch.ts';
 

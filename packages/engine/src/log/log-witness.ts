@@ -5,8 +5,7 @@
 // Zeros in the place of the last records look like a write that a power cut has torn, or that never began. The witness tells them
 // apart: it names a record that was durable. It is written after the record's sync and is never synced itself, so a power cut may
 // leave an older one or none. That is only a weaker statement, never a wrong one.
-import { copyToBuffer } from '@flotilla/runtime';
-import { crc32c } from '../checksum.ts';
+import { copyToBuffer, crc32c } from '@flotilla/runtime';
 
 /** The name of the witness's file. */
 export const witnessName = 'witness';

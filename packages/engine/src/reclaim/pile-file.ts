@@ -7,8 +7,7 @@
 // compactions reach the ranges in the end.
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { renameFile } from '@flotilla/runtime';
-import { crc32c } from '../checksum.ts';
+import { crc32c, renameFile } from '@flotilla/runtime';
 import type { Pile } from './delete-piles.ts';
 
 const fileName = 'DELETED-RANGES';

@@ -1,7 +1,5 @@
-import { execFile } from 'node:child_process';
 import { readFile, stat, statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { promisify } from 'node:util';
 
 /** How much room the disks of a store have. */
 export interface DiskRoom {
@@ -19,22 +17,16 @@ export interface DiskSpace {
 
 /** The stats that Node gives for a file system. */
 export interface FileSystemStats {
-  /** The kind of file system, a number of the system's. */
-  readonly type: number;
   readonly blocks: number;
   /** Blocks that are free for users. */
   readonly bavail: number;
-  /** The best size of a transfer. On most file systems that is also the size of a block. */
-  readonly bsize: number;
-  /** The size of a block; Node 20 does not have it. */
-  readonly frsize?: number;
+  /** The size of a block. `bsize` is the best size of a transfer, which is 256 times as much where Docker Desktop mounts a directory. */
+  readonly frsize: number;
 }
 
 /** Asks the system about the file system that a path is on. */
 export interface FileSystemProbe {
   stats(path: string): Promise<FileSystemStats>;
-  /** The file system's capacity in bytes, found by running a process; rejects where that is not possible. */
-  capacityBytes(path: string): Promise<number>;
   /** See `DiskRoom.diskId`. */
   diskId?(path: string): Promise<string>;
 }
@@ -43,8 +35,6 @@ export interface FileSystemProbe {
 export class NodeDiskSpace implements DiskSpace {
   readonly #paths: readonly string[];
   readonly #probe: FileSystemProbe;
-  /** The size of a block by path; it does not change while a disk is mounted. */
-  readonly #blockBytes = new Map<string, number>();
   readonly #diskIds = new Map<string, string | undefined>();
 
   constructor(paths: readonly string[], probe: FileSystemProbe = systemProbe) {
@@ -59,34 +49,11 @@ export class NodeDiskSpace implements DiskSpace {
 
   async #roomOf(path: string): Promise<DiskRoom> {
     const stats = await this.#probe.stats(path);
-    const blockBytes = this.#blockBytes.get(path) ?? (await this.#findBlockBytes(path, stats));
-    this.#blockBytes.set(path, blockBytes);
     if (!this.#diskIds.has(path)) this.#diskIds.set(path, await this.#probe.diskId?.(path));
     const diskId = this.#diskIds.get(path);
-    return { capacityBytes: stats.blocks * blockBytes, availableBytes: stats.bavail * blockBytes, diskId };
-  }
-
-  /**
-   * Blocks are counted in `frsize`. Where that is not told, the capacity tells it: the directories that Docker Desktop mounts have
-   * a `bsize` of 1 MiB and blocks of 4 KiB, and would seem 256 times as large as they are. Source: statvfs(3).
-   */
-  async #findBlockBytes(path: string, { blocks, bsize, frsize, type }: FileSystemStats): Promise<number> {
-    if (frsize !== undefined) return frsize;
-    if (bsize <= commonBlockBytes || blocks === 0) return bsize;
-    try {
-      const exact = (await this.#probe.capacityBytes(path)) / blocks;
-      // Blocks are powers of two; what `df` tells is rounded to KiB.
-      return 2 ** Math.round(Math.log2(exact));
-    } catch {
-      return type === fuseType ? commonBlockBytes : bsize;
-    }
+    return { capacityBytes: stats.blocks * stats.frsize, availableBytes: stats.bavail * stats.frsize, diskId };
   }
 }
-
-const commonBlockBytes = 4_096;
-/** `FUSE_SUPER_MAGIC`, of virtiofs too. */
-const fuseType = 0x65735546;
-const patienceMs = 5_000;
 
 const systemProbe: FileSystemProbe = {
   stats: (path) => statfs(path),
@@ -94,12 +61,5 @@ const systemProbe: FileSystemProbe = {
     // The containers of a machine have names of their own, but share the kernel, which numbers the devices. Source: random(4).
     const kernel = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => hostname());
     return `${kernel.trim()}/${(await stat(path)).dev}`;
-  },
-  async capacityBytes(path) {
-    // POSIX: one line of headings, then name, size, used, available, share and place, in KiB.
-    const { stdout } = await promisify(execFile)('df', ['-P', '-k', '--', path], { timeout: patienceMs });
-    const size = /\s(\d+)\s+\d+\s+-?\d+\s+\S+\s+\/.*\n?$/.exec(stdout)?.[1];
-    if (size === undefined) throw new Error('the output of df holds no size');
-    return Number(size) * 1_024;
   },
 };

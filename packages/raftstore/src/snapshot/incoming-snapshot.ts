@@ -1,6 +1,6 @@
 import { isStoredFamily } from '@flotilla/engine';
 import { eraftpb, type raft_serverpb } from '@flotilla/protocol';
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from '@flotilla/runtime';
 import { readSnapshotContent } from './snapshot-content.ts';
 import type { SnapshotDirectory, SnapshotFileWriter } from './snapshot-directory.ts';
 import { SnapshotError } from './snapshot-error.ts';

@@ -1,5 +1,5 @@
 import type { KeyValue } from '@flotilla/engine';
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from '@flotilla/runtime';
 import { packPairs, pairHeaderBytes } from './pair-block.ts';
 import type { SnapshotDirectory, SnapshotFileWriter } from './snapshot-directory.ts';
 import { SnapshotError } from './snapshot-error.ts';

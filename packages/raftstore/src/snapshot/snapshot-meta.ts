@@ -1,5 +1,5 @@
 import { raft_serverpb } from '@flotilla/protocol';
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from '@flotilla/runtime';
 import type { SnapshotDirectory } from './snapshot-directory.ts';
 import { SnapshotError } from './snapshot-error.ts';
 import { metaFileName, type SnapshotKey } from './snapshot-key.ts';

@@ -1,6 +1,5 @@
 import type { raft_serverpb } from '@flotilla/protocol';
-import { Deadline, pauseAfter } from '@flotilla/runtime';
-import { crc32c } from '@node-rs/crc32';
+import { crc32c, Deadline, pauseAfter } from '@flotilla/runtime';
 import { RateLimiter } from './rate-limiter.ts';
 import { readSnapshotContent } from './snapshot-content.ts';
 import { SnapshotError } from './snapshot-error.ts';

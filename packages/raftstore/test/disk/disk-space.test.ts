@@ -1,42 +1,14 @@
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
-import { type FileSystemProbe, type FileSystemStats, NodeDiskSpace } from '../../src/disk/disk-space.ts';
+import { NodeDiskSpace } from '../../src/disk/disk-space.ts';
 
 const gib = 2 ** 30;
-/** A file system of 64 GiB, 16 of them free, in blocks of 4 KiB. */
-const stats: FileSystemStats = {
-  type: 0xef53,
-  blocks: (64 * gib) / 4_096,
-  bavail: (16 * gib) / 4_096,
-  bsize: 4_096,
-};
-const docker = { ...stats, type: 0x65735546, bsize: 2 ** 20 };
-const room = { capacityBytes: 64 * gib, availableBytes: 16 * gib };
 
-function probe(told: FileSystemStats, capacityBytes?: number): FileSystemProbe & { asked: number } {
-  return {
-    asked: 0,
-    stats: async () => told,
-    async capacityBytes() {
-      this.asked += 1;
-      if (capacityBytes === undefined) throw new Error('there is no df');
-      return capacityBytes;
-    },
-  };
-}
-
-test.each([
-  ['an ordinary disk', probe(stats), 0],
-  ['a disk that Docker Desktop mounts', probe(docker, 64 * gib - 1_024), 1],
-  ['one without df', probe(docker), 1],
-  ['one whose blocks are told', probe({ ...docker, frsize: 4_096 }), 0],
-  ['a disk of large blocks', probe({ ...stats, blocks: 2 ** 20, bavail: 2 ** 18, bsize: 65_536 }, 64 * gib), 1],
-  ['a disk of large blocks without df', probe({ ...stats, blocks: 2 ** 20, bavail: 2 ** 18, bsize: 65_536 }), 1],
-])('tells the room of %s', async (_, system, asked) => {
-  const space = new NodeDiskSpace(['/data'], system);
-  expect([await space.measure(), await space.measure()]).toEqual([room, room]);
-  expect(system.asked).toBe(asked);
+test('counts blocks in their own size, and not in that of a transfer', async () => {
+  const docker = { blocks: (64 * gib) / 4_096, bavail: (16 * gib) / 4_096, bsize: 2 ** 20, frsize: 4_096 };
+  const space = new NodeDiskSpace(['/data'], { stats: async () => docker });
+  expect(await space.measure()).toEqual({ capacityBytes: 64 * gib, availableBytes: 16 * gib });
 });
 
 test('agrees with df about the disk of this machine', async () => {

@@ -4,8 +4,7 @@
 // A file that is missing, torn or damaged counts as empty, which only puts duties off. A close removes an empty one. It is no part of a backup.
 import { closeSync, constants, fdatasyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { crc32c } from '@flotilla/engine';
-import { readIfThere } from '@flotilla/runtime';
+import { crc32c, readIfThere } from '@flotilla/runtime';
 
 /** The name of the file in its directory. */
 export const upkeepFileName = 'UPKEEP';

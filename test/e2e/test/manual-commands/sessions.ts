@@ -26,7 +26,6 @@ export const notRun: Readonly<Record<string, string>> = {
   'node hello.mjs': 'The test readme-examples runs this program.',
   'node replica.mjs': 'Its ports are fixed. The tests growing and closing start three replicas by the same calls.',
   'node --watch': 'It names an option of Node.',
-  'deno run': 'It needs Deno. The tests of the installed package use Deno where it is installed.',
   'npx flotilla-discovery playground': 'Its ports are fixed.',
   'ssh ': 'It needs another machine.',
   'systemctl ': 'It needs systemd, and root.',

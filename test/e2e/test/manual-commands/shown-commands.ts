@@ -14,7 +14,7 @@ export interface ShownCommand {
 const root = new URL('../../../../', import.meta.url);
 const docs = new URL('packages/flotilla/docs/', root);
 const programs =
-  /^(\w+=\S+ )*(npx|npm|node|deno|bun|flotilla(-[a-z]+)?|etcd(ctl|utl)?|kube(ctl|adm)|systemctl|docker|curl|openssl|ssh|go) /;
+  /^(\w+=\S+ )*(npx|npm|node|flotilla(-[a-z]+)?|etcd(ctl|utl)?|kube(ctl|adm)|systemctl|docker|curl|openssl|ssh|go) /;
 
 /** The text of a page of the manual, or of the README. */
 export function readPage(page: string): string {

@@ -168,8 +168,8 @@ export const archiveMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'archive/write/archive-warnings',
-        find: 'const causes = this.#told.get(task)',
-        replace: 'if (this.#told.size > 0) return false; const causes = this.#told.get(task)',
+        find: 'const causes = this.#told.getOrInsertComputed(task',
+        replace: 'if (this.#told.size > 0) return false; const causes = this.#told.getOrInsertComputed(task',
       },
     ],
   },

@@ -9,7 +9,7 @@ import { bindingsOf, namedImport } from './import-statements.mjs';
  */
 const libraryGroups = {
   grpc: ['@grpc/grpc-js'],
-  native: ['@node-rs/crc32', 'classic-level'],
+  native: ['classic-level'],
   // An `import` of `node:util` or `node:net` also loads everything that these modules themselves would load late.
   node: ['child_process', 'crypto', 'dns/promises', 'http', 'http2', 'https', 'net', 'os', 'tls', 'util', 'zlib'].map(
     (name) => `node:${name}`,

@@ -26,12 +26,7 @@ export interface KeptLease {
 /** What a renewer's thread is started with. */
 export interface ThreadStart {
   readonly location: BackendLocation;
-  /** A reading of the owner's `processClock`, in which the deadlines count. */
-  readonly ownerMs: number;
 }
-
-/** A message to a renewer's thread: one for the renewer, or a newer reading of the owner's clock. */
-export type ThreadMessage = RenewerMessage | { readonly type: 'time'; readonly ownerMs: number };
 
 /** A message from a renewer's thread: first that its backend is open, then the renewer's events, and last that it takes no more messages. */
 export type ThreadEvent = RenewerEvent | { readonly type: 'ready' } | { readonly type: 'resting' };

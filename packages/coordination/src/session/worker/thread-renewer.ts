@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { Supervisor, startThread, type Thread } from '@flotilla/actor';
 import { processClock, type Runtime, unreachable } from '@flotilla/runtime';
 import type { BackendLocation } from '../../backend/coordination-backend.ts';
-import type { RenewerEvent, RenewerMessage, ThreadEvent, ThreadMessage, ThreadStart } from './message.ts';
+import type { RenewerEvent, RenewerMessage, ThreadEvent, ThreadStart } from './message.ts';
 import type { Renewer } from './renewer.ts';
 
 /** After this many threads in a row have ended before opening their backend, renewals stay in this thread. */
@@ -24,7 +24,7 @@ export class ThreadRenewer implements Renewer {
   readonly #kept = new Map<number, RenewerMessage>();
   /** Renewals that were asked for and are not confirmed, by request. */
   readonly #asked = new Map<number, RenewerMessage>();
-  readonly #threads: Supervisor<Thread<ThreadMessage>>;
+  readonly #threads: Supervisor<Thread<RenewerMessage>>;
   /** Renews while no thread does. */
   #standIn: Renewer | undefined;
 
@@ -49,7 +49,7 @@ export class ThreadRenewer implements Renewer {
           startThread({
             entry: entryUrl(),
             name: 'lease-renewer',
-            workerData: { location: location(), ownerMs: this.clock.monotonicMs() } satisfies ThreadStart,
+            workerData: { location: location() } satisfies ThreadStart,
             onMessage: whilePresent((event: ThreadEvent) => this.#take(event)),
             onEnd: whilePresent((cause) => this.#takeEnd(cause)),
           }),
@@ -100,7 +100,7 @@ export class ThreadRenewer implements Renewer {
   }
 
   /** Has a stand-in renew until a new thread is ready, and tells both everything. */
-  #brief(thread: Thread<ThreadMessage>): Thread<ThreadMessage> {
+  #brief(thread: Thread<RenewerMessage>): Thread<RenewerMessage> {
     this.#standIn ??= this.#standInForAll();
     for (const message of this.#toDo()) thread.post(message);
     return thread;
@@ -119,8 +119,6 @@ export class ThreadRenewer implements Renewer {
   #take(event: ThreadEvent): void {
     if (event.type === 'ready') {
       this.#threads.noteHealthy();
-      // The first reading grew old while the thread was loading; this one finds the thread idle.
-      this.#threads.child?.post({ type: 'time', ownerMs: this.clock.monotonicMs() });
       for (const sessionId of this.#kept.keys()) this.#standIn?.send({ type: 'forget', sessionId });
       this.#standIn = undefined;
       return;
