@@ -21,6 +21,10 @@ export interface ValueWork {
   readonly total?: 'sum' | 'max' | undefined;
   /** The answer is that of one group of a `groupBy`. */
   readonly team?: number | undefined;
+  /** The items sort by their teams in this direction, and then downwards by their ids, or else by their keys. */
+  readonly sorted?: { readonly team: 'asc' | 'desc'; readonly byId: boolean } | undefined;
+  /** The answer leaves out so many items. `answerOf` does not: it gives them too, before those of the answer. */
+  readonly offset?: number | undefined;
 }
 
 /** What a read asks for. */
@@ -67,21 +71,35 @@ export function collectionsOf(query: Query): CollectionName[] {
 /** The answer to a query, where the database has these entries. */
 export function answerOf<Entry extends Shown>(query: Query, entries: readonly Entry[]): Entry[] {
   if (query.type === 'keys') return query.places.flatMap((wanted) => entries.filter(({ place }) => place === wanted));
-  const { condition, team } = query;
+  const { condition, offset = 0, team } = query;
+  const end = query.limit === undefined ? undefined : offset + query.limit;
   const isSelected = (item: Item) => condition?.holds(item) !== false && (team === undefined || item.team === team);
   const sorted = entries
     .filter(({ value }) => isSelected(value as Item))
     .sort((one, other) => compare(one.place, other.place));
   if (query.type === 'range') {
-    const within = sorted.filter(({ place }) => query.start <= place && place < query.end);
-    return (query.reverse ? within.reverse() : within).slice(0, query.limit);
+    const within = inOrder(
+      query,
+      sorted.filter(({ place }) => query.start <= place && place < query.end),
+    );
+    return (query.reverse ? within.reverse() : within).slice(0, end);
   }
   const rows = sorted
     .filter(({ place }) => collectionOf(place) === 'items')
     .flatMap((entry) => query.index.rowsOf(entry.value as Item).map((row) => ({ row, entry })))
     .filter(({ row }) => `${row} `.startsWith(query.rowPrefix))
     .sort((one, other) => compare(one.row, other.row));
-  return [...new Set(rows.map(({ entry }) => entry))].slice(0, query.limit);
+  return inOrder(query, [...new Set(rows.map(({ entry }) => entry))]).slice(0, end);
+}
+
+/** An item without a team has the lowest one. */
+function inOrder<Entry extends Shown>({ sorted }: ValueWork, entries: Entry[]): Entry[] {
+  if (sorted === undefined) return entries;
+  return entries.sort((one, other) => {
+    const [left, right] = [one.value as Item, other.value as Item];
+    const byTeam = ((left.team ?? -1) - (right.team ?? -1)) * (sorted.team === 'asc' ? 1 : -1);
+    return byTeam || (sorted.byId ? right.id - left.id : compare(one.place, other.place));
+  });
 }
 
 /** The number with which a count or a total answers, where `answerOf` gives these entries. */
@@ -94,11 +112,13 @@ export function numberOf(query: Query, entries: readonly Shown[]): number {
 /** A query in words. */
 export function describeQuery(query: Query): string {
   if (query.type === 'keys') return query.places.join(', ');
-  const { condition, team, total } = query;
+  const { condition, offset, sorted, team, total } = query;
   const details = [
     condition && `, where ${condition.name}`,
     team !== undefined && `, in the group of team ${team}`,
     total && `, for the ${total} of the ids`,
+    sorted && `, by team ${sorted.team}${sorted.byId ? ' and id desc' : ''}`,
+    offset && `, from ${offset} on`,
     query.limit !== undefined && `, up to ${query.limit}`,
   ]
     .filter(Boolean)

@@ -1,4 +1,5 @@
-import type { Collection, Entry, ReadOptions } from '@flotilla/transaction';
+import { assert } from '@flotilla/runtime';
+import type { Collection, Entry, OrderBy, Page, ReadOptions } from '@flotilla/transaction';
 import { oneOf } from '../draws.ts';
 import { all, type Caller, type Database, type Intent, itemAt } from './caller.ts';
 import type { readKinds } from './everything-plan.ts';
@@ -64,6 +65,8 @@ const ways = {
   async page(caller, items, key, options) {
     const { query, range } = drawRange(caller, key);
     const limits = { reverse: caller.random.fraction() < 0.3, limit: caller.random.integer(1, 6) };
+    if (caller.usesConditions(0.6))
+      return readListing(caller, query, limits, (asked) => items.page({ ...range, ...asked, ...options }));
     const { entries } = await items.page({ ...range, ...limits, ...options });
     return { query: { ...query, ...limits }, answer: shownEntries(entries) };
   },
@@ -78,6 +81,8 @@ const ways = {
     const whole = { ...some, rowPrefix: '' };
     if (caller.usesConditions(0.25))
       return readTotal(caller, whole, (totals) => rows.aggregate({ ...option, ...totals }, options));
+    if (caller.usesConditions(0.2))
+      return readListing(caller, whole, { limit: 3 }, (asked) => rows.page({ ...option, ...asked, ...options }));
     const lookups: (() => ReturnType<Way>)[] = [
       async () => ({ query: { ...query, limit: 1 }, answer: shownEntries([await rows.getEntry(equals, options)]) }),
       async () => ({ query: some, answer: shownEntries(await all(rows.scan({ equals, ...option }, options))) }),
@@ -226,11 +231,40 @@ function drawRange(caller: Caller, key: string) {
 async function readTotal(
   { conditionsRandom: random }: Caller,
   query: Exclude<Query, { readonly type: 'keys' }>,
-  aggregate: (totals: { sum: 'id'; max: 'id'; groupBy?: 'team' }) => Promise<Totals | Totals[]>,
+  aggregate: (totals: {
+    sum: 'id';
+    max: 'id';
+    groupBy?: 'team';
+    orderBy?: { sum: 'desc' };
+    limit?: number;
+  }) => Promise<Totals | Totals[]>,
 ): ReturnType<Way> {
   const total = oneOf(random, ['sum', 'sum', 'max', undefined] as const);
   const team = random.fraction() < 0.4 ? random.integer(0, 3) : undefined;
-  const result = await aggregate({ sum: 'id', max: 'id', ...(team !== undefined && { groupBy: 'team' }) });
+  // The limit leaves room for every team.
+  const order = team !== undefined && random.fraction() < 0.5 && ({ orderBy: { sum: 'desc' }, limit: 100 } as const);
+  const result = await aggregate({ sum: 'id', max: 'id', ...(team !== undefined && { groupBy: 'team' }), ...order });
+  if (order && Array.isArray(result))
+    assert(
+      result.every(({ sum }, at) => sum <= (result[at - 1]?.sum ?? Infinity)),
+      'groups come in the order that was asked for',
+    );
   const totals = Array.isArray(result) ? result.find(({ group }) => group === team) : result;
   return { query: { ...query, team, total }, answer: totals?.[total ?? 'count'] ?? 0 };
+}
+
+/** Asks for a page with an order, an offset and a total, or some of these, and gives its entries or its total to the checker. */
+async function readListing(
+  { conditionsRandom: random }: Caller,
+  query: Exclude<Query, { readonly type: 'keys' }>,
+  limits: { readonly limit: number; readonly reverse?: boolean },
+  page: (asked: { orderBy: OrderBy<Item>; offset: number; total: boolean; limit: number }) => Promise<Page<Item>>,
+): ReturnType<Way> {
+  const team = oneOf(random, ['asc', 'desc', 'desc', undefined] as const);
+  const sorted = team && { team, byId: random.fraction() < 0.5 };
+  const orderBy = sorted ? { team: sorted.team, ...(sorted.byId && ({ id: 'desc' } as const)) } : {};
+  const offset = oneOf(random, [0, 0, 1, 2]);
+  const { entries, total } = await page({ ...limits, orderBy, offset, total: random.fraction() < 0.6 });
+  if (total !== undefined && random.fraction() < 0.5) return { query, answer: total };
+  return { query: { ...query, ...limits, sorted, offset }, answer: shownEntries(entries) };
 }

@@ -23,7 +23,16 @@ export function isAnswerOf(state: readonly Stored[], read: Read, run: Run, call:
     return numberOf(query, answerWith(isAlive)) <= answer && answer <= numberOf(query, answerWith(mayBeAlive));
   const isShown = (entry: Stored) => answer.some(({ place }) => place === entry.place);
   const wanted = answerWith((entry) => isAlive(entry) || (mayBeAlive(entry) && isShown(entry)));
-  return wanted.length === answer.length && answer.every((shown, at) => shows(shown, wanted[at] as Shown));
+  const { limit = Infinity, offset = 0 } = query.type === 'keys' ? {} : query;
+  // Each entry that may have expired unseen may also have been among those that the offset has left out.
+  const unseen = state.filter(
+    (entry) => !own.has(entry.place) && !isAlive(entry) && mayBeAlive(entry) && !isShown(entry),
+  );
+  for (let from = Math.max(0, offset - unseen.length); from <= offset; from += 1) {
+    const page = wanted.slice(from, from + limit);
+    if (page.length === answer.length && answer.every((shown, at) => shows(shown, page[at] as Shown))) return true;
+  }
+  return false;
 }
 
 function shows({ place, value, version }: Shown, entry: Shown): boolean {
