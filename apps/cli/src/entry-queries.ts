@@ -10,6 +10,7 @@ export interface CallLimits {
 /** The reads of a collection or of an index. Ranges come from the command line, so the library checks them and not the compiler. */
 export interface Queries {
   scan(range: object, limits?: CallLimits): AsyncIterable<Pair>;
+  page(range: object, limits?: CallLimits): Promise<{ readonly entries: readonly Pair[]; readonly total?: number }>;
   count(range: object, limits?: CallLimits): Promise<number>;
   aggregate(range: object, limits?: CallLimits): Promise<unknown>;
 }

@@ -7,7 +7,7 @@ import { collectionName, inOption } from './collection/collection-option.ts';
 import { addCollectionCommands } from './collection/collection-program.ts';
 import { forceOption, keysOption, typedOption, valuesOption } from './collection/entry-options.ts';
 import { addIndexCommands } from './collection/index-program.ts';
-import { addQueryCommands, withSelection } from './collection/query/query-program.ts';
+import { addQueryCommands, withListing, withSelection } from './collection/query/query-program.ts';
 import type { CompletionArguments } from './command/completion.ts';
 import { type Run, runs } from './command-action.ts';
 import type { CommandContext, GlobalOptions } from './command-context.ts';
@@ -203,13 +203,13 @@ function addDataCommands(program: Command, run: Run): void {
     .option('--prefix <text>', 'remove every key that begins with this text, or with these parts of a tuple')
     .option('--all', 'remove every raw key, or with --in every key of the collection')
     .action(runs(run, async () => (await import('./command/delete.ts')).deleteKeys, 'key'));
-  withSelection(withEncoding(program.command('scan')).addOption(inOption()))
+  withListing(withSelection(withEncoding(program.command('scan')).addOption(inOption())))
     .addOption(typedOption())
     .description('print pairs in key order, as tab-separated values or with --json as NDJSON')
     .argument('[start]', 'first key (included)')
     .argument('[end]', 'last key (excluded)')
     .option('--limit <pairs>', 'maximum number of pairs', wholeNumber(1, Number.MAX_SAFE_INTEGER))
-    .option('--reverse', 'in descending key order; START stays the low bound')
+    .option('--reverse', 'in the opposite order; START stays the low bound')
     .option('--keys-only', 'print no values')
     .action(runs(run, async () => (await import('./command/scan.ts')).scan, 'start', 'end'));
 }

@@ -114,6 +114,7 @@ export {
   sampleOf,
 } from './text/collection-kinds.ts';
 export { boundOfTexts } from './text/index-bound-text.ts';
+export { orderOfTexts } from './text/order-text.ts';
 export { dateOfIso } from './text/time-text.ts';
 export { typedJsonOf, valueOfTypedJson } from './text/typed-json.ts';
 export { tupleOfText, valueOfText } from './text/value-text.ts';

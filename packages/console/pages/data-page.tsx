@@ -2,7 +2,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { DataKinds, DataValue, PairView } from '../src/api/data.ts';
 import { useAnswer } from './answer.ts';
 import { type DataPlace, linkTo, placeOf } from './data-place.ts';
-import { EntryTable, PairTable } from './entry-table.tsx';
+import { EntryTable, PairTable, type Sorting } from './entry-table.tsx';
 import { FieldEditor } from './field-editor.tsx';
 import { EntryCount, FilterBar } from './filter-bar.tsx';
 import { IndexBar } from './index-bar.tsx';
@@ -49,7 +49,7 @@ function CollectionBrowser(props: KeyBrowserProps) {
   return <KeyBrowser {...props} kinds={kinds instanceof Error ? {} : kinds} />;
 }
 
-const allKeys = { typed: '', lookup: undefined, where: [], isReversed: false };
+const allKeys = { typed: '', lookup: undefined, where: [], isReversed: false, column: undefined };
 
 function KeyBrowser({ kinds, place, round, onChange, onRawKeys }: KeyBrowserProps & { readonly kinds: DataKinds }) {
   const { collection, key: chosen } = place;
@@ -91,7 +91,7 @@ function KeyBrowser({ kinds, place, round, onChange, onRawKeys }: KeyBrowserProp
       {isNew && <ValueEditor {...editing} pair={undefined} keyFormat={format} values={kinds.values} />}
       {chosen !== undefined && !isNew && <ChosenKey key={`${chosen} ${round}`} {...editing} name={chosen} />}
       {page === undefined && failure === '' && <p class="soft">Asking the cluster …</p>}
-      <Listing format={format} list={list} place={place} round={round} />
+      <Listing format={format} list={list} place={place} round={round} order={search} onOrder={choose} />
     </>
   );
 }
@@ -135,12 +135,12 @@ function RangeFields({ search: { collection, format, isReversed, lookup, typed }
   );
 }
 
-interface ListingProps extends Pick<KeyBrowserProps, 'place' | 'round'> {
+interface ListingProps extends Pick<KeyBrowserProps, 'place' | 'round'>, Sorting {
   readonly format: KeyFormat;
   readonly list: KeyList;
 }
 
-function Listing({ format, list: { page, replace, showMore }, place, round }: ListingProps) {
+function Listing({ format, list: { page, replace, showMore }, onOrder, order, place, round }: ListingProps) {
   const [cell, setCell] = useState<{ readonly pair: PairView; readonly name: string } | undefined>(undefined);
   if (page === undefined) return null;
   const { hasMore, isEditable, pairs } = page;
@@ -156,7 +156,7 @@ function Listing({ format, list: { page, replace, showMore }, place, round }: Li
       ) : (
         <>
           <EntryCount page={page} round={round} />
-          <EntryTable {...table} onField={(pair, name) => setCell({ pair, name })} />
+          <EntryTable {...table} order={order} onOrder={onOrder} onField={(pair, name) => setCell({ pair, name })} />
         </>
       )}
       {hasMore && (

@@ -5,6 +5,7 @@ import { fromBase64, labelOf, labelOfBeginning } from './byte-text.ts';
 import { Column } from './column.tsx';
 import { type DataPlace, linkTo } from './data-place.ts';
 import { type KeyFormat, nameOfKey } from './key-format.tsx';
+import type { KeySearch } from './key-list.ts';
 import { bytes, moment, span } from './quantity.ts';
 
 interface TableProps {
@@ -43,12 +44,20 @@ export function PairTable({ format, pairs, place }: TableProps) {
   );
 }
 
-interface EntryTableProps extends TableProps {
+type Order = Pick<KeySearch, 'column' | 'isReversed'>;
+
+/** The order of a table, and who hears of another one. */
+export interface Sorting {
+  readonly order: Order;
+  readonly onOrder: (order: Order) => void;
+}
+
+interface EntryTableProps extends TableProps, Sorting {
   readonly onField: (pair: PairView, name: string) => void;
 }
 
 /** Lists the entries of a collection, with a column for each field of its documents. */
-export function EntryTable({ format, onField, pairs, place }: EntryTableProps) {
+export function EntryTable({ format, onField, onOrder, order, pairs, place }: EntryTableProps) {
   const allNames = [...new Set(pairs.flatMap(({ fields = [] }) => fields.map(({ name }) => name)))];
   const [hidden, setHidden] = useState<readonly string[]>([]);
   const columns = allNames.slice(0, mostColumns);
@@ -67,7 +76,7 @@ export function EntryTable({ format, onField, pairs, place }: EntryTableProps) {
             <tr>
               <Column title="Key" />
               {names.map((name) => (
-                <Column key={name} title={visibleText(name) || '""'} kind="field" />
+                <FieldColumn key={name} name={name} order={order} onOrder={onOrder} />
               ))}
               {hasValues && <Column title="Value" />}
               {hasExpiry && <Column title="Expires" />}
@@ -104,6 +113,19 @@ export function EntryTable({ format, onField, pairs, place }: EntryTableProps) {
         </table>
       </div>
     </>
+  );
+}
+
+/** A click sorts by the field, a second one downwards, and a third one ends the sorting. */
+function FieldColumn({ name, onOrder, order: { column, isReversed } }: Sorting & { readonly name: string }) {
+  const isSorted = column === name;
+  const next = { column: isSorted && isReversed ? undefined : name, isReversed: isSorted && !isReversed };
+  return (
+    <th scope="col" class="field" aria-sort={isSorted ? (isReversed ? 'descending' : 'ascending') : undefined}>
+      <button type="button" title="Sort by this field" onClick={() => onOrder(next)}>
+        {visibleText(name) || '""'}
+      </button>
+    </th>
   );
 }
 

@@ -46,9 +46,11 @@ export function FilterBar({ onChange }: { readonly onChange: (where: readonly st
 export function EntryCount({ page, round }: { readonly page: NonNullable<KeyList['page']>; readonly round: number }) {
   const { length } = page.pairs;
   if (length === 0) return null;
+  const ofAll =
+    page.total === undefined ? <Total query={page.query} round={round} /> : `of ${numeral(page.total)} entries`;
   return (
     <p class="soft entry-count" role="status">
-      {numeral(length)} {page.hasMore ? <Total query={page.query} round={round} /> : length === 1 ? 'entry' : 'entries'}
+      {numeral(length)} {page.hasMore ? ofAll : length === 1 ? 'entry' : 'entries'}
     </p>
   );
 }

@@ -25,6 +25,8 @@ export interface KeySearch {
   readonly lookup: Lookup | undefined;
   readonly where: readonly string[];
   readonly isReversed: boolean;
+  /** The name of the field by which the entries are sorted. */
+  readonly column: string | undefined;
 }
 
 /** A search in an index of a collection. */
@@ -41,7 +43,7 @@ const retryMs = 3_000;
 
 /** Lists the keys of a search, anew for each `round`. A late answer to an earlier search is dropped. */
 export function useKeyList(
-  { collection, format, isReversed, lookup, typed, where }: KeySearch,
+  { collection, column, format, isReversed, lookup, typed, where }: KeySearch,
   round: number,
 ): KeyList {
   const [list, setList] = useState<Omit<KeyList, 'replace'>>({ page: undefined, failure: '', showMore: () => {} });
@@ -59,7 +61,8 @@ export function useKeyList(
           where: where.length === 0 ? undefined : JSON.stringify(where),
         };
         const position = { after, last: JSON.stringify(last), reverse: isReversed ? 'true' : undefined };
-        const found = await get<DataPage>('api/data', { ...query, ...position });
+        const sorting = column === undefined ? {} : { column, total: 'true' };
+        const found = await get<DataPage>('api/data', { ...query, ...position, ...sorting });
         if (!isCurrent) return;
         let isAsked = false;
         const showMore = (): void => {
@@ -91,7 +94,7 @@ export function useKeyList(
       isCurrent = false;
       clearTimeout(timer);
     };
-  }, [collection, typed, format, round, lookup, where, isReversed]);
+  }, [collection, typed, format, round, lookup, where, isReversed, column]);
   const replace = (key: string, pair: PairView | null): void =>
     setList(({ page, ...rest }) => ({
       ...rest,

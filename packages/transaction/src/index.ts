@@ -90,6 +90,7 @@ export {
   type Operator,
   type OrderBy,
   oneOf,
+  orderOfTexts,
   outsideClosures,
   type Page,
   type PageOptions,

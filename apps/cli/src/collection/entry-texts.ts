@@ -29,5 +29,6 @@ export function refuseWithoutCollection<Args extends InCollection>(
 ): void {
   const given = args.in === undefined ? options.find((name) => args[name] !== undefined) : undefined;
   if (given === undefined) return;
-  throw new CommandError(`--${given} needs a collection`, exitCode.usage, { hint: 'name one with --in' });
+  const flag = given.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  throw new CommandError(`--${flag} needs a collection`, exitCode.usage, { hint: 'name one with --in' });
 }

@@ -1,6 +1,14 @@
 import { asBuffer } from '@flotilla/protocol';
 import type { TypedOption } from '../collection/entry-options.ts';
-import { checkSelection, type ScanOrder, type Selection, selectedPages } from '../collection/query/selection.ts';
+import { refuseWithoutCollection } from '../collection/entry-texts.ts';
+import type { ListingOptions } from '../collection/query/query-options.ts';
+import {
+  checkSelection,
+  keyRangeOf,
+  type ScanOrder,
+  type Selection,
+  selectedPages,
+} from '../collection/query/selection.ts';
 import { type StructuredDisplay, structuredDisplay, withStructured } from '../collection/structured-display.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -15,7 +23,7 @@ import { withKeysToRead } from '../with-keys.ts';
 import { type JsonLine, jsonLines } from './json-lines.ts';
 
 /** Arguments of `scan`. */
-export interface ScanArguments extends Selection, ScanOrder, TypedOption {
+export interface ScanArguments extends Selection, ScanOrder, ListingOptions, TypedOption {
   readonly keysOnly?: boolean | undefined;
 }
 
@@ -25,8 +33,17 @@ export interface ScanArguments extends Selection, ScanOrder, TypedOption {
  */
 export const scan: Command<ScanArguments> = async (context, args) => {
   checkSelection(args);
+  refuseWithoutCollection(args, ['orderBy', 'offset', 'total']);
   return withKeysToRead(context, args, async (keys) => {
-    await printPages(context, args, await selectedPages(context, args, keys));
+    if ((args.orderBy ?? args.offset ?? args.total) === undefined) {
+      await printPages(context, args, await selectedPages(context, args, keys));
+      return exitCode.ok;
+    }
+    const range = { ...(await keyRangeOf(context, args, keys)), reverse: args.reverse };
+    const { pages, total } = await (await import('../collection/query/query.ts')).listedPages(keys, args, range);
+    await printPages(context, args, pages);
+    if (total !== undefined)
+      context.terminal.writeError(`${context.options.json ? JSON.stringify({ total }) : `total: ${total}`}\n`);
     return exitCode.ok;
   });
 };

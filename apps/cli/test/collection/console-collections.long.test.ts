@@ -175,6 +175,13 @@ test('filters, counts and pages in both orders, by key and by an index', async (
       const tuples = [...first.pairs, ...second.pairs].map(({ tuple }) => tuple);
       expect([tuples, second.hasMore]).toEqual([reverse === 'true' ? rising.toReversed() : rising, false]);
     }
+    for (const order of [{ orderBy: '["odd", "seq:desc"]' }, { column: 'seq', reverse: 'true' }]) {
+      const query = { in: 'posts', where, total: 'true', ...range, ...order };
+      const first = await get('', { ...query, offset: '1' });
+      const second = await get('', { ...query, last: JSON.stringify(first.last) });
+      expect([...first.pairs, ...second.pairs].map(({ tuple }) => tuple)).toEqual(rising.toReversed().slice(1));
+      expect([first.total, first.hasMore, second.total, second.hasMore]).toEqual([103, true, 103, false]);
+    }
   }
   expect(await get('/count', { in: 'posts', index: 'team' })).toMatchObject({ count: 630 });
   expect(await get('', { in: 'posts', where: '["seq"]' })).toMatchObject({ status: 400 });

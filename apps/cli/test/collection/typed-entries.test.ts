@@ -312,6 +312,17 @@ test('conditions and totals, by keys and by an index', async () => {
     count: 2,
     max: { at: { $date: '2024-06-01T10:00:00.000Z' }, cents: 250 },
   });
+  const keysOf = async (line: string) => (await output(`scan --keys-only --typed ${line}`)).match(/\[.*\]/g)?.join('');
+  expect(await keysOf('--order-by status:desc --order-by cents')).toBe('["zeta",1]["acme",2]["acme",1]');
+  expect(await keysOf('--by status --equals paid --order-by at --reverse --offset 1')).toBe('["acme",2]');
+  expect(await keysOf('--order-by cents:desc --offset 1 --limit 1 --total')).toBe('["acme",1]');
+  expect(bench.terminal.errors).toContain('total: 3\n');
+  expect(await output('aggregate --group-by status --sum cents --order-by sum(cents):desc --limit 1')).toBe(
+    'status\tcount\tsum(cents)\npaid\t2\t300\n',
+  );
+  expect(await bench.run('scan', '--order-by', 'a')).toBe(64);
+  await output('aggregate --limit 1', { code: 64 });
+  await output('aggregate --group-by status --order-by cents', refused);
   for (const line of ['count --where status', 'count --gt 1', 'scan a --by status']) await output(line, { code: 64 });
   expect(await bench.run('scan', '--where', 'a=1')).toBe(64);
 });

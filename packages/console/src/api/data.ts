@@ -99,12 +99,16 @@ export interface DataIndexes {
  * The answer of `/api/data?prefix=…&after=…`: keys in order, at most a hundred. With `index=NAME&fields=…&last=…` they come in the order
  * of an index; `fields` is a JSON array of its first fields as they were typed, `last` is that of the previous page, and `after` is that page's last key.
  * In a collection, `where` is a JSON array of conditions as `flotilla scan --where` takes them, and `reverse=true` turns the order round.
+ * `orderBy` is a JSON array of fields as `flotilla scan --order-by` takes them, and `column` the name of one field, which may hold dots. `offset`
+ * leaves out so many entries, and `total=true` counts all. With one of these four, the next page needs only `last`.
  */
 export interface DataPage {
   readonly pairs: readonly PairView[];
   /** Whether more keys follow. */
   readonly hasMore: boolean;
-  /** If more keys follow in an index: the fields of this page's last entry, or a cursor in reverse and for an index with options or `where`. */
+  /** With `total=true`: the number of all selected entries, in the snapshot of this page. */
+  readonly total?: number;
+  /** If more keys follow in an index or a sorted list: the fields of this page's last entry, or a cursor. */
   readonly last?: readonly string[];
   /** Names a field that `where` compares with another type than the first and last entries have there. */
   readonly warning?: string;

@@ -6,6 +6,8 @@ import {
   type Entry,
   fieldOfText,
   indexFieldsOf,
+  orderOfTexts,
+  path,
   structuredText,
   textOfField,
   tupleTextOf,
@@ -35,11 +37,38 @@ export function readEntries(
   collection: ByteCollection,
   selection: EntrySelection,
 ): Promise<Omit<DataPage, 'isEditable'>> {
-  const { after, index, prefix, reverse } = selection;
+  const { after, column, index, offset, orderBy, prefix, reverse, total } = selection;
+  if (orderBy.length > 0 || (column ?? offset) !== undefined || total) return readListing(collection, selection);
   if (index !== undefined) return readByIndex(collection, index, selection);
   const rest = after.length === 0 ? {} : reverse ? { end: after } : { after };
   const range = { prefix, reverse, limit: pairsOfPage + 1, ...rest, ...whereOf(selection) };
   return pageOf(collection.scan(range), listedFactsOf);
+}
+
+async function readListing(
+  collection: ByteCollection,
+  selection: EntrySelection,
+): Promise<Omit<DataPage, 'isEditable'>> {
+  const { column, fields, index, last, offset, prefix, reverse } = selection;
+  const ofColumn = column === undefined ? [] : [{ [path(column)]: 'asc' } as const];
+  const orderBy = [...ofColumn, ...orderOfTexts(selection.orderBy)];
+  const asked = {
+    ...whereOf(selection),
+    orderBy,
+    offset,
+    total: selection.total,
+    reverse,
+    cursor: last[0],
+    limit: pairsOfPage,
+  };
+  const { cursor, entries, total } = await (index === undefined
+    ? collection.page({ ...asked, prefix })
+    : collection.by(index).page({ ...asked, ...(await lookupOf(collection, index, fields)).range }));
+  return {
+    ...(await pageOf(entries, listedFactsOf)),
+    ...(cursor !== undefined && { hasMore: true, last: [cursor] }),
+    ...(total !== undefined && { total }),
+  };
 }
 
 async function readByIndex(

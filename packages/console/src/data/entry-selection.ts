@@ -16,6 +16,10 @@ export const entrySelection = z.object({
   reverse: z.stringbool().default(false),
   after: bytes.prefault(''),
   last: texts,
+  orderBy: texts,
+  column: z.string().optional(),
+  offset: z.string().regex(/^\d+$/).transform(Number).optional(),
+  total: z.stringbool().default(false),
 });
 
 /** The entries with a prefix, or with the first fields of an index, that meet some conditions. */

@@ -55,6 +55,10 @@ const rawQuery = z.object({
   index: ofCollection,
   where: ofCollection,
   reverse: ofCollection,
+  orderBy: ofCollection,
+  column: ofCollection,
+  offset: ofCollection,
+  total: ofCollection,
 });
 const inQuery = z.object({ in: z.string() });
 const valueQuery = space.extend({ key: bytes });

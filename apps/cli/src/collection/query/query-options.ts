@@ -8,3 +8,10 @@ export interface QueryOptions extends Readonly<Partial<Record<(typeof queryLimit
   readonly by?: string | undefined;
   readonly equals?: readonly string[] | undefined;
 }
+
+/** The options of a sorted or numbered list. */
+export interface ListingOptions {
+  readonly orderBy?: readonly string[] | undefined;
+  readonly offset?: number | undefined;
+  readonly total?: boolean | undefined;
+}

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { type Run, runs } from '../../command-action.ts';
 import { directoryOption } from '../../directory-option.ts';
 import { withEncoding } from '../../encoding-options.ts';
+import { wholeNumber } from '../../option-number.ts';
 import { atOption } from '../../option-time.ts';
 import { inOption } from '../collection-option.ts';
 import { keysOption } from '../entry-options.ts';
@@ -14,7 +15,8 @@ The library's operators work too: --where "{ tags: has('urgent') }"`;
 
 const groupHelp = `
 A group is a path, key:N for a part of a tuple key, counted from 0, or either
-of them behind day: or month:, such as day:paidAt.`;
+of them behind day: or month:, such as day:paidAt. Groups sort by count, group,
+or a total such as sum or 'sum(cents)'; the ten best: --order-by sum:desc --limit 10`;
 
 const more = (text: string, earlier: readonly string[] = []) => [...earlier, text];
 
@@ -42,6 +44,18 @@ export function withSelection(command: Command): Command {
     .addOption(limit('lte', 'at most this'));
 }
 
+/** Adds the options of a sorted or numbered list to `scan`. */
+export function withListing(command: Command): Command {
+  return command
+    .option('--order-by <path>', 'sort a collection by this field, as cents or cents:desc; may be repeated', more)
+    .option(
+      '--offset <entries>',
+      'leave out the first entries of a collection',
+      wholeNumber(0, Number.MAX_SAFE_INTEGER),
+    )
+    .option('--total', 'print the number of all matching entries to standard error');
+}
+
 /** Adds `count` and `aggregate`. */
 export function addQueryCommands(program: Command, run: Run): void {
   const commands = () => import('./totals.ts');
@@ -58,6 +72,12 @@ export function addQueryCommands(program: Command, run: Run): void {
     .option('--min <path>', 'the lowest value of this field; may be repeated', more)
     .option('--max <path>', 'the highest value of this field; may be repeated', more)
     .option('--group-by <group>', 'a line for each value of this; may be repeated', more)
+    .option('--order-by <total>', 'sort the groups by this, as count or sum:desc; may be repeated', more)
+    .option(
+      '--limit <groups>',
+      'only the first groups; needed among more than 10,000',
+      wholeNumber(1, Number.MAX_SAFE_INTEGER),
+    )
     .option('--time-zone <zone>', 'of days and months, such as Europe/Berlin', 'UTC')
     .addHelpText('after', groupHelp)
     .action(runs(run, async () => (await commands()).aggregate, 'start', 'end'));

@@ -1,14 +1,14 @@
 // From the options that choose entries by their values to the ranges of the library.
 import type { Pair } from '@flotilla/client';
 import { assert } from '@flotilla/runtime';
-import { boundOfTexts, sampleOf, whereOfTexts } from '@flotilla/transaction';
+import { boundOfTexts, orderOfTexts, sampleOf, whereOfTexts } from '@flotilla/transaction';
 import type { KeyRange, KeyReads } from '../../cluster-connection.ts';
 import { CommandError } from '../../command-context.ts';
 import type { CallLimits, Queries } from '../../entry-queries.ts';
 import { exitCode } from '../../exit-code.ts';
 import { boundsOf } from '../collection-access.ts';
 import { pairPages } from '../pair-pages.ts';
-import { type QueryOptions, queryLimits } from './query-options.ts';
+import { type ListingOptions, type QueryOptions, queryLimits } from './query-options.ts';
 
 /** What to call, and with which arguments. */
 export interface Query {
@@ -48,6 +48,19 @@ export async function queriedPages(
 ): Promise<AsyncIterable<readonly Pair[]>> {
   const { limits, range, source } = await queryOf(keys, args, boundsOf(keyRange));
   return pairPages(source.scan({ ...range, limit: args.limit, reverse: keyRange.reverse }, limits));
+}
+
+/** The entries of a sorted or numbered list, which is read whole, and their total if that was asked for. */
+export async function listedPages(
+  keys: KeyReads,
+  args: QueryOptions & ListingOptions & { readonly limit?: number | undefined },
+  keyRange: KeyRange,
+): Promise<{ readonly pages: AsyncIterable<readonly Pair[]>; readonly total: number | undefined }> {
+  const { limit = Number.POSITIVE_INFINITY, offset, orderBy } = args;
+  const { limits, range, source } = await queryOf(keys, args, boundsOf(keyRange));
+  const listing = { limit, offset, orderBy: orderBy && orderOfTexts(orderBy), total: args.total };
+  const { entries, total } = await source.page({ ...range, ...listing, reverse: keyRange.reverse }, limits);
+  return { pages: pairPages(entries), total };
 }
 
 /** The option `where` of a call, or nothing. @throws {CommandError} */

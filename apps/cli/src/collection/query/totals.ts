@@ -1,4 +1,11 @@
-import { decodeTuple, type IndexPart, textOfField, tupleTextOf, typedJsonOf } from '@flotilla/transaction';
+import {
+  decodeTuple,
+  type IndexPart,
+  orderOfTexts,
+  textOfField,
+  tupleTextOf,
+  typedJsonOf,
+} from '@flotilla/transaction';
 import type { KeyRange } from '../../cluster-connection.ts';
 import { type Command, type CommandContext, CommandError, printResult } from '../../command-context.ts';
 import { exitCode } from '../../exit-code.ts';
@@ -15,6 +22,8 @@ type TotalName = (typeof totalNames)[number];
 interface AggregateArguments extends Selection, Readonly<Partial<Record<TotalName, readonly string[]>>> {
   readonly groupBy?: readonly string[] | undefined;
   readonly timeZone: string;
+  readonly orderBy?: readonly string[] | undefined;
+  readonly limit?: number | undefined;
 }
 
 /** As the library gives them: one path gives one total, and several give an object of totals. */
@@ -39,7 +48,10 @@ export const count: Command<Selection> = async (context, args) => {
 /** `aggregate --in NAME`: prints the totals, or those of each group: as a table, as TSV in a pipe, or with `--json` as NDJSON. */
 export const aggregate: Command<AggregateArguments> = async (context, args) => {
   checkSelection(args);
-  const { groupBy = [], timeZone } = args;
+  const { groupBy = [], limit, timeZone } = args;
+  const orderBy = args.orderBy && orderOfTexts(args.orderBy).flatMap(Object.entries).map(groupOrderOf);
+  if (groupBy.length === 0 && (orderBy ?? limit) !== undefined)
+    throw new CommandError(`--${orderBy ? 'order-by' : 'limit'} needs --group-by`, exitCode.usage);
   const asked = Object.fromEntries(totalNames.map((name) => [name, oneOrMore(args[name] ?? [])]));
   const groups = oneOrMore(groupBy.map((text) => groupingOf(text, timeZone)));
   const hasKeyParts = groupBy.some((text) => groupPattern.exec(text)?.[2] !== undefined);
@@ -48,7 +60,7 @@ export const aggregate: Command<AggregateArguments> = async (context, args) => {
     const { limits, range, source } = await (hasKeyParts
       ? queryOf(keys, args, tupleBoundsOf(keyRange, args.prefix !== undefined), 'tuple')
       : queryOf(keys, args, boundsOf(keyRange)));
-    return source.aggregate({ ...range, ...asked, groupBy: groups }, limits);
+    return source.aggregate({ ...range, ...asked, groupBy: groups, orderBy, limit }, limits);
   });
   await printTotals(context, args, [result].flat() as Totals[]);
   return exitCode.ok;
@@ -56,6 +68,12 @@ export const aggregate: Command<AggregateArguments> = async (context, args) => {
 
 function oneOrMore<Item>(items: readonly Item[]): Item | readonly Item[] | undefined {
   return items.length > 1 ? items : items[0];
+}
+
+/** A total is named as in the heading of its column, or without its path. */
+function groupOrderOf([column, direction]: [string, unknown]): object {
+  const [, name, path = ''] = /^(sum|min|max)\((.*)\)$/s.exec(column) ?? [];
+  return name === undefined ? { [column]: direction } : { [name]: { [path]: direction } };
 }
 
 function groupingOf(text: string, timeZone: string): unknown {
