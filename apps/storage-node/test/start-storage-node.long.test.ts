@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { flotillapb, type metapb, schedulerpb } from '@flotilla/protocol';
 import { createMemoryLogger, createSystemRuntime, type MemoryLogger, type Runtime } from '@flotilla/runtime';
-import { SchedulerHost, startGrpcServer, testServerConfig } from '@flotilla/server';
+import { RequestError, SchedulerHost, startGrpcServer, testServerConfig } from '@flotilla/server';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../../packages/test-harness/test/until.ts';
 import { type StorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
@@ -153,13 +153,13 @@ test('waits for its scheduler, alive but not ready, until it is told to stop', a
 test('goes on waiting when the leader of the scheduler is lost before the store has registered', async () => {
   const host = new SchedulerHost({ logger, maxRequestBytes: 65_536, nowMs: () => 0, observe: () => {} });
   // The process names a leader, and is unavailable for every other call. A member's refusal would mean an election, which the node awaits for 50 s.
-  const grpcUnavailable = 14;
-  const unavailable = (_call: unknown, answer: (error: object) => void) => answer({ code: grpcUnavailable });
-  const services = host.services.map(({ definition, implementation }) => {
-    const lost = Object.entries(definition).filter(([name, method]) => name !== 'getMembers' && !method.responseStream);
-    const refusals = Object.fromEntries(lost.map(([name]) => [name, unavailable]));
-    return { definition, implementation: { ...implementation, ...refusals } };
-  });
+  const answer = () => Promise.reject(new RequestError('unavailable', 'lost'));
+  const { path } = schedulerpb.Scheduler.getMembers;
+  const services = host.services.map(({ methods }) => ({
+    methods: methods.map((served) =>
+      served.type === 'unary' && served.method.path !== path ? { ...served, answer } : served,
+    ),
+  }));
   const server = await startGrpcServer({ services, listen: ':0', config: testServerConfig, runtime });
   onTestFinished(async () => void (await server.close()));
   const leader = schedulerpb.Member.create({ memberId: 1, clientUrls: [`http://127.0.0.1:${server.address.port}`] });

@@ -5,7 +5,7 @@ import type { ServedMethod } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { AccessList, Audit, type TrustedSites } from '@flotilla/security';
-import { type MeasuredStore, openAdmissionController, type PortNeighbour, sharingConnections } from '@flotilla/server';
+import { type MeasuredStore, openAdmissionController, type PortNeighbour } from '@flotilla/server';
 import { measureSpace } from './database-space.ts';
 import { renderMetrics } from './etcd-metrics.ts';
 import { clusterVersionOf, defaultEtcdVersion } from './etcd-version.ts';
@@ -122,9 +122,9 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
     http: (socket, connected) => http.accept(socket, connected),
     metrics: (socket, connected) => metrics.accept(socket, connected),
   });
-  const neighbour: PortNeighbour = {
+  return {
     servesPath: (path) => paths.some((start) => path.startsWith(start)),
-    serveHttp2: (socket, identity) => grpc.accept(socket, { identity }, (plain) => http.accept(plain, { identity })),
+    callsOf: (session, identity) => grpc.callsOf(session, { identity }),
     serveHttp1: (socket, identity) => http.accept(socket, { identity }),
     serveOtherUser: (socket, protocol) => (protocol === 'http2' ? grpc : http).accept(socket, { isOtherUser: true }),
     async close() {
@@ -140,7 +140,6 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
       await machine.close();
     },
   };
-  return sharingConnections(neighbour, (session, identity) => grpc.callsOf(session, { identity }));
 }
 
 function createServices(

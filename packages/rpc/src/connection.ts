@@ -1,12 +1,12 @@
-// A call has two carriers. Frames cost least, and only Flotilla's nodes know them. gRPC serves everything else: a node of an earlier
-// release, a proxy, a caller with a login, and the streams that have no protocol of frames.
+// A call has two carriers. Frames cost least, and only Flotilla's nodes know them. gRPC serves everything else: a proxy,
+// a caller with a login, and the streams that have no protocol of frames.
 //
 // Invariants:
-// - `#framesOrGrpc` alone chooses between the two. Each new connection begins with frames, so an upgraded server gets them again.
+// - `#framesOrGrpc` alone chooses between the two. Each new connection begins with frames, so a server that was still starting gets them again.
 // - The choice is made before a request is written, so no request is sent twice for it.
 // - One connection for single calls, and one of gRPC, is being made at a time. A caller that gives up does not end the attempt: a busy server
 //   takes few connections in a second, and a new one would queue behind the first.
-import { type CodedMethod, encodeFrame, wholeCallOpening } from '@flotilla/protocol';
+import { type Codec, type CodedMethod, encodeFrame, wholeCallOpening } from '@flotilla/protocol';
 import { Deadline, poll, type Route, type Runtime, retryPolicies, untilAborted } from '@flotilla/runtime';
 import { tokenHeader } from '@flotilla/security';
 import type { CallLimits, CallOutcome, OpenStream, StreamEvents } from './call-outcome.ts';
@@ -120,8 +120,26 @@ export class Connection {
     opening: Uint8Array,
     events: StreamEvents<Response>,
   ): Promise<BatchStream<Request>> {
-    const carrier = await this.#framesOrGrpc(() => this.#openFramedBatches(method, opening, events));
+    const take = (payload: Buffer): void => events.onMessage?.(method.response.decode(payload));
+    const carrier = await this.#framesOrGrpc(() => this.#openFramedBatches(method.request, opening, events, take));
     return carrier instanceof GrpcClient ? carrier.open(method, events) : carrier;
+  }
+
+  /**
+   * Opens a stream of batches that get no answers, on a connection of frames that begins with `opening`. This waits for as long as the
+   * handshakes may take.
+   *
+   * @throws when no connection could be made, or the server does not serve the opening; nothing was sent then.
+   */
+  async oneWayBatches<Request>(
+    codec: Codec<Request>,
+    opening: Uint8Array,
+    events: StreamEvents<never>,
+  ): Promise<BatchStream<Request>> {
+    // A server that has no answers sends a frame only to retire the connection.
+    const stream = await this.#openFramedBatches(codec, opening, events, () => events.onRetired?.());
+    if (stream === undefined) throw new Error(`${this.address} does not serve this protocol`);
+    return stream;
   }
 
   /** Gives up the connections of a server that has gone silent. The next call looks the name up again. */
@@ -235,15 +253,15 @@ export class Connection {
     });
   }
 
-  async #openFramedBatches<Request, Response>(
-    { request, response, responseStream }: CodedMethod<Request, Response>,
+  async #openFramedBatches<Request>(
+    request: Codec<Request>,
     opening: Uint8Array,
-    events: StreamEvents<Response>,
+    events: StreamEvents<never>,
+    onFrame: FramedConnectionEvents['onFrame'],
   ): Promise<BatchStream<Request> | undefined> {
     const onRetired = (): void => events.onRetired?.();
     const connection = await this.#openFrames(opening, {
-      // A server that has no answers sends a frame only to retire the connection.
-      onFrame: responseStream ? (payload) => events.onMessage?.(response.decode(payload)) : onRetired,
+      onFrame,
       onDrain: () => events.onDrain?.(),
       onRetired,
       onEnd: (cause) => events.onEnd(cause === undefined ? undefined : { type: 'broken', cause }),

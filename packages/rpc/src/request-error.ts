@@ -1,5 +1,4 @@
 import { FlotillaError, hasCode, lacksDescriptors } from '@flotilla/runtime';
-import type { Metadata } from '@grpc/grpc-js';
 import { grpcStatus as status } from './grpc/grpc-status.ts';
 
 /** Why a call was refused or given up; each has one gRPC status. */
@@ -17,20 +16,12 @@ export type RequestErrorCode =
 /** A call that ends with a status rather than with an answer. Its message goes to the caller as it is. */
 export class RequestError extends FlotillaError {
   readonly code: RequestErrorCode;
-  /** Trailers as grpc-js has them. */
-  readonly metadata: Metadata | undefined;
-  /** The same without grpc-js. */
   readonly trailers?: CallStatus['trailers'];
 
-  constructor(
-    code: RequestErrorCode,
-    message: string,
-    options?: ErrorOptions & { readonly metadata?: Metadata } & Pick<CallStatus, 'trailers'>,
-  ) {
+  constructor(code: RequestErrorCode, message: string, options?: ErrorOptions & Pick<CallStatus, 'trailers'>) {
     super(message, options);
     this.name = 'RequestError';
     this.code = code;
-    this.metadata = options?.metadata;
     this.trailers = options?.trailers;
   }
 }
@@ -58,8 +49,8 @@ const statusOfCode: Readonly<Record<RequestErrorCode, number>> = {
 /** The gRPC status that tells a caller of `error`; an error that nobody foresaw is `INTERNAL` with its code, if it has one. */
 export function statusOf(error: unknown): CallStatus {
   if (error instanceof RequestError) {
-    const { code, message, metadata, trailers } = error;
-    return { code: statusOfCode[code], details: message, ...(metadata && { metadata }), ...(trailers && { trailers }) };
+    const { code, message, trailers } = error;
+    return { code: statusOfCode[code], details: message, ...(trailers && { trailers }) };
   }
   if (Error.isError(error) && hasCode(error, 'engineCorrupted'))
     return { code: status.DATA_LOSS, details: error.message };

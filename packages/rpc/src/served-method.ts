@@ -16,8 +16,10 @@ export interface Call extends UnaryCaller {
   readonly signal: AbortSignal;
 }
 
-/** A call whose requests and responses come one after another. */
-export interface CallStream<Request, Response> extends Call {
+/** The requests and the responses of a call, which come one after another. */
+export interface MessageStream<Request, Response> {
+  /** Aborts when the caller has gone, or the call's deadline has passed. */
+  readonly signal: AbortSignal;
   /** Ends after the caller's last request; throws when the caller has gone. */
   readonly requests: AsyncIterable<Request>;
   /** Resolves once there is room for another response. A caller who has gone gets nothing. */
@@ -27,6 +29,9 @@ export interface CallStream<Request, Response> extends Call {
   /** Has `requests` throw, which ends the stream with the error. */
   fail(error: Error): void;
 }
+
+/** A streaming call with its caller's credentials. */
+export type CallStream<Request, Response> = MessageStream<Request, Response> & Call;
 
 /** A response whose pieces are made only as the caller takes them. For a call that has no effect. */
 export interface PulledResponse {
@@ -38,29 +43,29 @@ export interface PulledResponse {
 }
 
 /** A method with one request and one response, both as bytes. */
-export interface UnaryMethod {
+export interface UnaryMethod<Caller = Call, Answer = Uint8Array | readonly Uint8Array[] | PulledResponse> {
   readonly type: 'unary';
   /** The error for a call that is turned away unread, at a fraction of the cost of a rejected `answer`. */
-  readonly refusalOf?: (call: Call) => Error | undefined;
+  readonly refusalOf?: (call: Caller) => Error | undefined;
   // biome-ignore lint/suspicious/noExplicitAny: a table holds the methods of many types.
   readonly method: CodedMethod<any, any>;
   /** Whether an answer may be so large that the call has to wait for room in the connection's budget. */
   readonly isPaced?: boolean;
   /** A large response may come in pieces, which are sent without being joined. Rejects with what the caller is told. */
-  answer(request: Uint8Array, call: Call): Promise<Uint8Array | readonly Uint8Array[] | PulledResponse>;
+  answer(request: Uint8Array, call: Caller): Promise<Answer>;
 }
 
 /** A method with a stream of requests, of responses, or both. */
-export interface StreamMethod {
+export interface StreamMethod<Caller = Call> {
   readonly type: 'stream';
   // biome-ignore lint/suspicious/noExplicitAny: a table holds the methods of many types.
   readonly method: CodedMethod<any, any>;
   /** Resolves when all responses are sent. Rejects as `answer` does. */
   // biome-ignore lint/suspicious/noExplicitAny: a table holds the methods of many types.
-  serve(stream: CallStream<any, any>): Promise<void>;
+  serve(stream: MessageStream<any, any> & Caller): Promise<void>;
 }
 
-/** A method that this server answers, however its messages come. */
+/** A method that this server answers, however its messages come. Flotilla's services have the same form, and know other things of their callers. */
 export type ServedMethod = UnaryMethod | StreamMethod;
 
 /** A method whose handler takes and gives messages. */

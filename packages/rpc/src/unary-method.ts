@@ -1,6 +1,3 @@
-import type { Metadata } from '@grpc/grpc-js';
-import type { CallStatus } from './request-error.ts';
-
 /** Who waits for the answer to a single request. */
 export interface UnaryCaller {
   /** Stands for the connection: the same object for all its calls. */
@@ -17,15 +14,9 @@ export interface UnaryCall extends UnaryCaller {
   readonly namedCluster: string | undefined;
   /** Checks the decoded request against the caller's permissions, and returns the request that is to run. Throws a refusal. */
   readonly admit: <Request>(request: Request) => Request;
+  /** Tells the guard of the answer, before it is sent. */
+  readonly noteAnswer: (response: unknown) => void;
 }
-
-/** How a single call has failed. */
-export interface UnaryFailure extends CallStatus {
-  readonly metadata?: Metadata;
-}
-
-/** Answers an encoded request. Rejects with a {@link UnaryFailure}. */
-export type UnaryAnswer<Response = unknown> = (request: Buffer, call: UnaryCall) => Promise<Response>;
 
 /** A single call's origin. */
 export interface CallOrigin extends Pick<UnaryCaller, 'isGone'> {
@@ -38,6 +29,6 @@ export interface CallOrigin extends Pick<UnaryCaller, 'isGone'> {
 export interface BoundMethod {
   /** Whether an answer may be so large that the call has to wait for room in the connection's budget. */
   readonly isPaced: boolean;
-  /** Resolves with the encoded answer. Rejects with a {@link UnaryFailure}. */
+  /** Resolves with the encoded answer. Rejects with a `CallStatus`. */
   answer(request: Buffer, origin: CallOrigin): Promise<Uint8Array>;
 }

@@ -7,7 +7,6 @@ import { PacedCalls } from '../src/answer-budget.ts';
 import { timeoutMsOf } from '../src/grpc/grpc-timeout.ts';
 import { DescriptorBudget } from '../src/port/descriptor-budget.ts';
 import { createHttp1Server } from '../src/port/http1-server.ts';
-import { RecentCallers } from '../src/released/recent-callers.ts';
 
 const mib = 1024 * 1024;
 const turn = () => new Promise(setImmediate);
@@ -115,15 +114,4 @@ test.each([
   [undefined, undefined],
 ])('grpc-timeout %s allows %s ms', (header, ms) => {
   expect(timeoutMsOf(header)).toBe(ms);
-});
-
-test('a connection has the thread to itself once the others have been quiet for a second', () => {
-  const callers = new RecentCallers();
-  const [heavy, light] = [{}, {}];
-  callers.note(heavy, 0);
-  expect(callers.hasOtherThan(heavy, 0)).toBe(false);
-  callers.note(light, 10);
-  callers.note(heavy, 20);
-  callers.note(heavy, 900);
-  expect([callers.hasOtherThan(heavy, 1_000), callers.hasOtherThan(heavy, 1_010)]).toEqual([true, false]);
 });

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import {
   Metadata,
@@ -12,16 +12,20 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import { GrpcConnection } from '../src/released/grpc-connection.ts';
+import { type ServiceStream, serveMessages } from '../src/grpc/grpc-service.ts';
+import { type GrpcSession, refuseUnknown, type ServeCall } from '../src/grpc/grpc-session.ts';
+import { GrpcSessions } from '../src/grpc/grpc-sessions.ts';
+import { serveBoundMethod, serveStreamMethod } from '../src/grpc/serve-call.ts';
+import { RequestError } from '../src/request-error.ts';
 
 export const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 
+/** The default of grpc-js. */
+const maxMessageBytes = 4 * 1024 * 1024;
+
 function methodOf(name: string, requestStream: boolean, responseStream: boolean) {
   const encode = (text: string): Buffer => Buffer.from(text);
-  const decode = (bytes: Buffer): string => {
-    if (bytes[0] === 0xff) throw new Error('no text');
-    return bytes.toString();
-  };
+  const decode = (bytes: Buffer): string => bytes.toString();
   const codecs = { requestSerialize: encode, responseSerialize: encode };
   return {
     path: `/test.Echo/${name}`,
@@ -30,6 +34,7 @@ function methodOf(name: string, requestStream: boolean, responseStream: boolean)
     ...codecs,
     requestDeserialize: decode,
     responseDeserialize: decode,
+    response: { encode },
   };
 }
 
@@ -48,27 +53,22 @@ function metadataWith(name: string, ...values: (string | Buffer)[]): Metadata {
 }
 
 const failure = () => ({
-  code: status.NOT_FOUND,
+  code: status.FAILED_PRECONDITION,
   details: 'kein Schlüssel: 100%',
   metadata: metadataWith('why', 'gone'),
 });
 
 type Call = ServerDuplexStream<string, string> & { readonly request: string };
 
-/** Handlers as a program writes them for grpc-js. `seen` tells what they have met. */
-export function echoHandlers(seen: string[] = []): UntypedServiceImplementation {
+/** The handlers for the server of grpc-js. `seen` tells what they have met. */
+function echoHandlers(seen: string[] = []): UntypedServiceImplementation {
   return {
     single(call: Call, callback: sendUnaryData<string>) {
       seen.push(call.request.slice(0, 20));
       if (call.request === 'fail') callback(failure());
-      else if (call.request === 'error') callback(new Error('plain'));
-      else if (call.request === 'throw') throw new Error('thrown');
       else if (call.request === 'hang') call.on('cancelled', () => seen.push('cancelled'));
-      else if (call.request === 'headers') {
-        call.sendMetadata(metadataWith('early', 'yes'));
-        const told = [...call.metadata.get('tag'), ...call.metadata.get('raw-bin').map((raw) => raw.toString('hex'))];
-        callback(null, `${call.getPath()} ${told}`, metadataWith('late-bin', Buffer.alloc(20_000, 7)));
-      } else callback(null, call.request);
+      else if (call.request === 'headers') callback(null, String(call.metadata.get('tag')));
+      else callback(null, call.request);
     },
     async join(call: Call, callback: sendUnaryData<string>) {
       let text = '';
@@ -89,7 +89,7 @@ export function echoHandlers(seen: string[] = []): UntypedServiceImplementation 
       }
       for (const letter of call.request) call.write(letter);
       if (call.request === 'fail') call.emit('error', failure());
-      else call.end(metadataWith('letters', String(call.request.length)));
+      else call.end();
     },
     each(call: Call) {
       call.on('data', (text: string) => (text === 'stop reading' ? call.pause() : call.write(text)));
@@ -115,25 +115,56 @@ export async function serveByGrpcJs(seen?: string[], options: ServerOptions = {}
   };
 }
 
-/** The same on ours. */
-export async function serveByOurs(seen?: string[], options: ServerOptions = {}) {
-  const connections: GrpcConnection[] = [];
+/** The same handlers in our form. */
+function ourCalls(session: GrpcSession, seen: string[]): ServeCall {
+  const { code, details } = failure();
+  const trailers = { why: 'gone' };
+  const streams: Record<string, (stream: ServiceStream<string>) => Promise<void>> = {
+    async [echo.join.path]({ requests, send }) {
+      await send(Buffer.concat(await Array.fromAsync(requests)).toString());
+    },
+    async [echo.spell.path]({ requests, send, signal }) {
+      const request = String(await Array.fromAsync(requests));
+      while (request === 'endless' && !signal.aborted) await send('x'.repeat(16_000));
+      for (const letter of request) await send(letter);
+      if (request === 'fail') throw new RequestError('failedPrecondition', details, { trailers });
+    },
+    async [echo.each.path]({ requests, send, signal }) {
+      for await (const text of requests)
+        await (String(text) === 'stop reading' ? once(signal, 'abort') : send(String(text)));
+    },
+  };
+  return (stream, path) => {
+    const answer = async (bytes: Buffer): Promise<Uint8Array> => {
+      const request = bytes.toString();
+      seen.push(request.slice(0, 20));
+      if (request === 'fail') throw { code, details, trailers };
+      if (request === 'hang') await new Promise(() => stream.whenClosed(() => seen.push('cancelled')));
+      return request === 'headers' ? Buffer.from(stream.headers.get('tag') ?? '') : bytes;
+    };
+    const method = Object.values(echo).find((each) => each.path === path);
+    const serve = streams[path];
+    if (method === undefined) refuseUnknown(stream, path);
+    else if (serve === undefined) serveBoundMethod(session, stream, { isPaced: false, answer }, maxMessageBytes);
+    else void serveStreamMethod(session, stream, serveMessages(method as never, serve), maxMessageBytes, () => {});
+  };
+}
+
+/** Serves the methods on our server until the test ends. */
+export async function serveByOurs(seen: string[] = [], options: ServerOptions = {}) {
+  const sessions = new GrpcSessions({ ...runtime, maxStreams: options['grpc.max_concurrent_streams'] });
+  const sockets: Socket[] = [];
   const server = createServer({ noDelay: true }, (socket) => {
-    const connection = new GrpcConnection(options);
-    for (const [name, handler] of Object.entries(echoHandlers(seen)))
-      connection.addHandler(name, echo[name as 'each'] as never, handler);
-    connection.serve(socket);
-    connections.push(connection);
+    sockets.push(socket);
+    sessions.accept(socket, (session) => ourCalls(session, seen));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const destroy = (): void => {
-    for (const connection of connections) connection.destroy();
+    for (const socket of sockets) socket.destroy();
     server.close();
   };
   onTestFinished(destroy);
-  const close = (): void => {
-    for (const connection of connections) void connection.close();
-  };
+  const close = (): void => void sessions.close(60_000);
   return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, close, destroy };
 }
 

@@ -40,13 +40,13 @@ describe.each(servers)('with the server of %s', (_name, serve) => {
     const texts = Array.from({ length: 300 }, (_, at) => String(at).repeat(at % 50 === 0 ? 700_000 : at));
     const outcomes = await Promise.all(texts.map((text) => client.call(echo.single, text)));
     expect(outcomes).toEqual(texts.map((response) => ({ type: 'answered', response })));
-    const cause = { code: grpcStatus.NOT_FOUND, details: 'kein Schlüssel: 100%', trailers: { why: 'gone' } };
+    const cause = { code: grpcStatus.FAILED_PRECONDITION, details: 'kein Schlüssel: 100%', trailers: { why: 'gone' } };
     expect(await client.call(echo.single, 'fail')).toMatchObject({ type: 'refused', cause });
     const unknown = await client.call({ ...echo.single, path: '/test.Echo/Other' }, '');
     expect(unknown).toMatchObject({ type: 'refused', cause: { code: grpcStatus.UNIMPLEMENTED } });
     const headers = { tag: 'y'.repeat(30_000) };
     expect(await client.call(echo.single, 'headers', { headers })).toMatchObject({
-      response: `/test.Echo/Single ${headers.tag}`,
+      response: headers.tag,
     });
   });
 

@@ -1,4 +1,2 @@
-// Clients of grpc-js for programs. The product uses none of them; `@flotilla/rpc` has its own client.
-export { clusterChannelOptions, openClient } from './released/cluster-channel.ts';
-export { createGrpcClient } from './released/grpc-client.ts';
-export { type CallFailure, callOnce, type SingleCallOptions, type SingleMethod } from './released/single-call.ts';
+// A client of grpc-js for programs. The product does not use it; `@flotilla/rpc` has its own client.
+export { openClient } from './grpc-js/cluster-channel.ts';

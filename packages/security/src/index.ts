@@ -1,4 +1,4 @@
-// The clients of grpc-js, which takes its time to load, are in `@flotilla/security/grpc`.
+// The client of grpc-js, which takes its time to load, is in `@flotilla/security/grpc`.
 export { AccessList, isBound, type Logins, type Refusal } from './access-list.ts';
 export { Audit, type AuditEvent, hashOfDemand, hashOfKey } from './audit.ts';
 export { CertificateError } from './certificate-error.ts';
@@ -15,7 +15,6 @@ export { checkPemFiles, readPemFiles } from './pem-files.ts';
 export { readCertificates } from './read-certificates.ts';
 export { refuseHttp1 } from './refuse-connection.ts';
 export { readOpening, relayOpening } from './relay-request.ts';
-export { refuseHttp2 } from './released/refuse-http2.ts';
 export { type Demand, type Grant, type KeyArea, type KeySpan, Rights, spanOfKey, spanOfRange } from './rights.ts';
 export { type ConnectedPeer, SecureConnections, tlsOpening } from './secure-connections.ts';
 export { secureContextOptions } from './secure-context.ts';

@@ -3,7 +3,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import type { Certificates } from '@flotilla/runtime';
 import { connectivityState } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
-import { openClient } from '../src/released/cluster-channel.ts';
+import { openClient } from '../src/grpc-js/cluster-channel.ts';
 
 it('makes no connection for a client that is closed before its address is resolved', async () => {
   let connections = 0;

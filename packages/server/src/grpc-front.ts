@@ -1,18 +1,11 @@
 import type { Socket } from 'node:net';
-import {
-  type GrpcSession,
-  GrpcSessions,
-  Http2Openings,
-  mostStreams,
-  refuseUnknown,
-  type ServeCall,
-} from '@flotilla/rpc/server';
+import { type GrpcSession, GrpcSessions, mostStreams, refuseUnknown, type ServeCall } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { Identity } from '@flotilla/security';
 import type { Peer } from './access/call-guard.ts';
 import { defaultServerConfig, type ServerConfig } from './config.ts';
 import { type OfferedMethods, peerOf } from './offered-methods.ts';
-import { type PortNeighbour, sharedCallsOf } from './port-neighbour.ts';
+import type { PortNeighbour } from './port-neighbour.ts';
 
 /** The one HTTP/2 server of a port. It gives each call to the port's own services or to the neighbour, by the call's path. */
 export class GrpcFront {
@@ -21,7 +14,6 @@ export class GrpcFront {
   isWhole = false;
   readonly #methods: OfferedMethods;
   readonly #sessions: GrpcSessions;
-  readonly #openings: Http2Openings;
 
   constructor(methods: OfferedMethods, config: ServerConfig, { clock, logger, timers }: Runtime) {
     const probes = {
@@ -30,33 +22,20 @@ export class GrpcFront {
     };
     this.#methods = methods;
     this.#sessions = new GrpcSessions({ maxStreams: config.maxConcurrentStreams, probes, clock, logger, timers });
-    this.#openings = new Http2Openings(timers);
   }
 
   /** Takes over a connection, from its first byte on. */
   accept(socket: Socket, identity: Identity | undefined): void {
     const peer = peerOf(socket, identity);
-    const { neighbour } = this;
     const serveHttp1 = (plain: Socket): void => {
       if (this.neighbour === undefined) plain.destroy();
       else this.neighbour.serveHttp1(plain, identity);
     };
-    const keep = (kept: Socket): void =>
-      this.#sessions.accept(kept, (session) => this.#callsOf(session, peer), serveHttp1);
-    if (neighbour === undefined || sharedCallsOf(neighbour) !== undefined) keep(socket);
-    else {
-      // A program's own neighbour takes whole connections.
-      this.#openings.open(socket, (opened, path = '') => {
-        if (neighbour.servesPath(path) && peer.sparePlace?.refusal() === undefined)
-          neighbour.serveHttp2(opened, identity);
-        else keep(opened);
-      });
-    }
+    this.#sessions.accept(socket, (session) => this.#callsOf(session, peer), serveHttp1);
   }
 
   /** Ends endless calls, waits for the others for at most `timeoutMs` or until `signal` aborts, and cuts off what is left. */
   shutDown(timeoutMs: number, signal?: AbortSignal): Promise<'ended' | 'cutOff'> {
-    this.#openings.close();
     this.#methods.drain();
     return this.#sessions.close(timeoutMs, signal);
   }
@@ -68,9 +47,9 @@ export class GrpcFront {
       const { neighbour } = this;
       if (neighbour?.servesPath(path) === true) {
         const refusal = shared === undefined ? peer.sparePlace?.refusal() : undefined;
-        if (refusal === undefined) shared ??= sharedCallsOf(neighbour)?.(session, peer.identity);
-        if (shared === undefined) session.turnAway(stream, refusal ?? 'this call needs a connection of its own');
+        if (refusal !== undefined) session.turnAway(stream, refusal);
         else {
+          shared ??= neighbour.callsOf(session, peer.identity);
           // Each watch of etcd's protocol may have a stream.
           session.connection.allowStreams(mostStreams);
           shared(stream, path);

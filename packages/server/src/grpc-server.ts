@@ -60,7 +60,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   const wanted = parseListenAddress(options.listen);
   const access = runtime.certificates === undefined ? undefined : (options.access ?? new AccessList());
   const guard = new CallGuard({ access, logger: runtime.logger, nowMs: () => runtime.clock.wallMs() });
-  const methods = new OfferedMethods(guard, config, runtime.clock);
+  const methods = new OfferedMethods(guard, config);
   const front = new GrpcFront(methods, config, runtime);
   front.isWhole = options.awaitsMore !== true;
   const http2: PortProtocol = {

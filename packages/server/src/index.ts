@@ -11,18 +11,15 @@ export {
 export {
   type CallContext,
   type CallObserver,
-  decodeHuffman,
   decodeRequest,
   type FramedProtocol,
   type GrpcService,
   type PortProtocol,
   type RequestStream,
-  routeGrpcLogs,
   serveClientStream,
   serveUnary,
   serveUnimplemented,
   type UnaryHandler,
-  undecoded,
 } from '@flotilla/rpc/server';
 export { connectedClient } from './access/connected-client.ts';
 export {
@@ -70,7 +67,7 @@ export { type Samples, ScrapedMetrics } from './metrics/scraped-metrics.ts';
 export { histogramValuesOf } from './metrics/store-histogram.ts';
 export { type MeasuredStore, registerStoreMetrics } from './metrics/store-metrics.ts';
 export { registerTransactionMetrics } from './metrics/transaction-metrics.ts';
-export { type PortNeighbour, sharingConnections } from './port-neighbour.ts';
+export type { PortNeighbour } from './port-neighbour.ts';
 export { GrpcMemberNetwork } from './scheduler/member-network.ts';
 export {
   discardMember,

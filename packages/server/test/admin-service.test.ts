@@ -2,6 +2,7 @@ import { flotillapb, metapb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, it } from 'vitest';
 import { createAdminService, testServerConfig } from '../src/index.ts';
+import { callService } from './call-service.ts';
 import { FakeStore, testPeer } from './fake-store.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
@@ -10,16 +11,8 @@ const { Matched, Unknown } = flotillapb.RegionHashState;
 function regionHash(store: FakeStore, request: Partial<flotillapb.RegionHashRequest>) {
   const describe = () => metapb.Store.create({ id: 1 });
   const config = testServerConfig;
-  const { implementation } = createAdminService({ store, describe, startTimeMs: 5, version: '1', config, runtime });
-  const message = flotillapb.RegionHashRequest.create(request);
-  return new Promise<flotillapb.RegionHashResponse>((resolve, reject) => {
-    const call = { request: flotillapb.RegionHashRequest.encode(message), metadata: { get: () => [] } };
-    const handler = implementation['regionHash'] as unknown as (
-      call: object,
-      callback: (error: unknown, response: flotillapb.RegionHashResponse) => void,
-    ) => void;
-    handler(call, (error, response) => (error === null ? resolve(response) : reject(error as Error)));
-  });
+  const service = createAdminService({ store, describe, startTimeMs: 5, version: '1', config, runtime });
+  return callService(service, flotillapb.Admin.regionHash, flotillapb.RegionHashRequest.create(request));
 }
 
 it('tells the hash that a store has of a region, after a new check when asked', async () => {

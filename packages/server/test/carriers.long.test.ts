@@ -1,14 +1,12 @@
 import { connect, constants } from 'node:http2';
 import { flotillapb } from '@flotilla/protocol';
 import { Connection, RequestError } from '@flotilla/rpc';
-import { frameOf, serveUnary, undecoded } from '@flotilla/rpc/server';
+import { frameOf, type ServeCall, serveUnary } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { grpcProxy } from '../../test-harness/test/grpc-proxy.ts';
 import { until } from '../../test-harness/test/until.ts';
 import { type GrpcServerOptions, startGrpcServer, testServerConfig } from '../src/index.ts';
-import { sharingConnections } from '../src/port-neighbour.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const { deliverWhole: method } = flotillapb.Members;
@@ -22,7 +20,7 @@ function serviceWith(seen: string[]) {
     if (String(data) === 'refuse') throw new RequestError('unavailable', 'elsewhere', { trailers: { leader: 'b:1' } });
     return String(data) === 'hang' ? new Promise(() => {}) : {};
   });
-  return { definition: { deliverWhole: undecoded(method) }, implementation: { deliverWhole } };
+  return { methods: [deliverWhole] };
 }
 
 async function start(seen: string[], options: Partial<GrpcServerOptions> = {}) {
@@ -59,29 +57,13 @@ test.each(['frames', 'gRPC'])(
   },
 );
 
-test('calls fall back to gRPC with a server that knows nothing else, and return to frames after its upgrade', async () => {
-  const seen: string[] = [];
-  const earlier = new Server();
-  const { definition, implementation } = serviceWith(seen);
-  earlier.addService(definition, implementation);
-  const port = await new Promise((resolve) =>
-    earlier.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, bound) => resolve(bound)),
-  );
-  const connection = connectionTo(`127.0.0.1:${port}`);
-  expect(await connection.call(method, textOf('refuse'), {})).toMatchObject({ cause: { trailers: { leader: 'b:1' } } });
-  expect(connection.usesFrames).toBe(false);
-  await new Promise((resolve) => earlier.tryShutdown(resolve));
-  await start(seen, { listen: `127.0.0.1:${port}` });
-  expect(await connection.call(method, textOf('second'), {})).toMatchObject({ type: 'answered' });
-  expect([connection.usesFrames, seen]).toEqual([true, ['refuse', 'second']]);
-});
-
 test("one connection carries a port's own calls and those of its neighbour, which may then be many", async () => {
-  const refuse = (): never => expect.fail('the port keeps its connections');
-  const neighbour = sharingConnections(
-    { servesPath: (path) => path.startsWith('/other'), serveHttp2: refuse, serveHttp1: refuse, close: async () => {} },
-    () => (stream) => stream.respond(frameOf(Buffer.from('other'))),
-  );
+  const neighbour = {
+    servesPath: (path: string) => path.startsWith('/other'),
+    callsOf: (): ServeCall => (stream) => stream.respond(frameOf(Buffer.from('other'))),
+    serveHttp1: (): never => expect.fail('all requests are calls of gRPC'),
+    close: async () => {},
+  };
   const session = connect(`http://${(await start([], { neighbour })).address}`);
   onTestFinished(() => session.destroy());
   const ask = async (path: string): Promise<string> => {

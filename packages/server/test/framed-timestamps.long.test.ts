@@ -1,8 +1,10 @@
 import { MemoryEngine } from '@flotilla/engine';
+import { schedulerpb } from '@flotilla/protocol';
+import { RequestError, type RequestErrorCode } from '@flotilla/rpc';
+import type { UnaryServiceMethod } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { SchedulerCore, testSchedulerConfig } from '@flotilla/scheduler';
 import { GrpcSchedulerClient, testGrpcSchedulerClientConfig } from '@flotilla/scheduler-client';
-import { type handleUnaryCall, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { testServerConfig } from '../src/config.ts';
 import { startGrpcServer } from '../src/grpc-server.ts';
@@ -15,16 +17,18 @@ async function start() {
   const core = await SchedulerCore.open({ engine: new MemoryEngine(), runtime, config: testSchedulerConfig });
   const context = { logger: silentLogger, maxRequestBytes: 65_536, nowMs: () => 0, observe: () => {} };
   const service = createSchedulerService({ core, context, member: { name: 'one', clientUrls: [] } });
-  const frames: { calls: number; fault?: status | 'silence' | undefined; isOnce?: boolean } = { calls: 0 };
-  const { allocTimestamps: serve } = service.implementation;
-  const allocTimestamps: handleUnaryCall<Buffer, unknown> = (call, callback) => {
+  const frames: { calls: number; fault?: RequestErrorCode | 'silence' | undefined; isOnce?: boolean } = { calls: 0 };
+  const { path } = schedulerpb.Scheduler.allocTimestamps;
+  const served = service.methods.find(({ method }) => method.path === path) as UnaryServiceMethod;
+  const answer: UnaryServiceMethod['answer'] = async (request, call) => {
     frames.calls += 1;
     const { fault } = frames;
     if (frames.isOnce) frames.fault = undefined;
-    if (fault === undefined) (serve as typeof allocTimestamps)(call, callback);
-    else if (fault !== 'silence') callback({ code: fault });
+    if (fault === undefined) return served.answer(request, call);
+    if (fault === 'silence') return new Promise(() => {});
+    throw new RequestError(fault, 'a fault');
   };
-  const services = [{ ...service, implementation: { ...service.implementation, allocTimestamps } }];
+  const services = [{ ...service, methods: [...service.methods, { ...served, answer }] }];
   const server = await startGrpcServer({ services, listen: '127.0.0.1:0', config: testServerConfig, runtime });
   const endpoints = [`127.0.0.1:${server.address.port}`];
   const client = await GrpcSchedulerClient.connect({ endpoints, runtime, config: testGrpcSchedulerClientConfig });
@@ -46,7 +50,7 @@ async function start() {
   return { askUntil, client, frames, next };
 }
 
-test.each([status.UNAVAILABLE, 'silence'] as const)(
+test.each(['unavailable', 'silence'] as const)(
   'timestamps rise over frames, and past a fault there: %s',
   async (fault) => {
     const { askUntil, frames, next } = await start();
@@ -60,7 +64,7 @@ test.each([status.UNAVAILABLE, 'silence'] as const)(
 
 test('a scheduler that does not offer the call is tried once', async () => {
   const { askUntil, frames, next } = await start();
-  frames.fault = status.UNIMPLEMENTED;
+  frames.fault = 'unimplemented';
   await askUntil(1);
   for (let count = 0; count < 50; count += 1) await next();
   expect(frames.calls).toBe(1);

@@ -1,5 +1,5 @@
 import net from 'node:net';
-import { kvrpcpb, raft_serverpb, tinykvpb } from '@flotilla/protocol';
+import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { status } from '@grpc/grpc-js';
 import { Registry } from 'prom-client';
@@ -106,15 +106,6 @@ it('lets calls under way end when it closes', async () => {
   open();
   expect((await answer).regionError).toBeUndefined();
   expect(await closing).toBe('ended');
-});
-
-it('ends endless streams of raft messages when it closes', async () => {
-  const { server, openStream, store } = await startTestServer({ shutdownTimeoutMs: 60_000 });
-  const { call, answer } = openStream(TinyKv.raft);
-  call.write(raft_serverpb.RaftMessage.create({ regionId: 1 }));
-  await until(() => store.delivered.length === 1);
-  expect(await server.close()).toBe('ended');
-  await expect(answer).rejects.toMatchObject({ code: status.UNAVAILABLE });
 });
 
 it('cuts off what has not ended in time', async () => {

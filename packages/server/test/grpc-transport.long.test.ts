@@ -2,11 +2,20 @@ import { type AddressInfo, createServer } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { eraftpb, flotillapb, raft_serverpb, tinykvpb } from '@flotilla/protocol';
+import { createFramedProtocol } from '@flotilla/rpc/server';
 import { createSystemRuntime, SimulatedWorld, silentLogger } from '@flotilla/runtime';
-import { Server, ServerCredentials, type ServerReadableStream, status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
-import { GrpcTransport, type GrpcTransportOptions, type ServerConfig, testTransportConfig } from '../src/index.ts';
+import {
+  GrpcTransport,
+  type GrpcTransportOptions,
+  type ServerConfig,
+  startGrpcServer,
+  testServerConfig,
+  testTransportConfig,
+} from '../src/index.ts';
+import { raftOpening } from '../src/transport/raft-protocol.ts';
 import { startTestServer, type TestServer } from './test-server.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
@@ -60,18 +69,20 @@ it('delivers messages in order on one stream', async () => {
 
 it('puts what is sent in one turn into one frame, but for what is too large, in order', async () => {
   const frames: number[][] = [];
-  const server = new Server();
-  server.addService(flotillapb.RaftBatches, {
-    raftBatch: (call: ServerReadableStream<flotillapb.RaftMessageBatch, raft_serverpb.Done>) => {
-      call.on('data', ({ messages }: flotillapb.RaftMessageBatch) => {
-        frames.push(messages.map(({ regionId }) => regionId));
-      });
-    },
+  const raft = createFramedProtocol({
+    ...{ name: 'raft', opening: raftOpening, clusterId: 7, maxMessageBytes: 1 << 20, runtime },
+    accept: () => (payload) =>
+      frames.push(flotillapb.RaftMessageBatch.decode(payload).messages.map(({ regionId }) => regionId)),
   });
-  const port = await new Promise<number>((resolve) => {
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_error, bound) => resolve(bound));
+  const server = await startGrpcServer({
+    services: [],
+    protocols: [raft],
+    listen: ':0',
+    config: testServerConfig,
+    runtime,
   });
-  onTestFinished(() => server.forceShutdown());
+  onTestFinished(async () => void (await server.close()));
+  const { port } = server.address;
   const config = { ...testTransportConfig, maxQueuedMessages: 10_000, maxQueuedBytes: 10_000_000 };
   const { transport } = createTransport({ config, resolve: async () => `127.0.0.1:${port}` });
   transport.send(messageTo(2, 1));
@@ -377,8 +388,8 @@ it('refuses a second message in a snapshot stream', async () => {
 });
 
 it('drops raft messages that find the mailbox full and keeps the stream', async () => {
-  const { store, openStream } = await startStore();
-  const { call } = openStream(tinykvpb.TinyKv.raft);
+  const { store, target } = await startStore();
+  const { transport } = createTransport({ resolve: async () => target });
   let dropped = 0;
   const deliver = store.deliver.bind(store);
   store.deliver = (message) => {
@@ -386,8 +397,8 @@ it('drops raft messages that find the mailbox full and keeps the stream', async 
     dropped += 1;
     return 'full';
   };
-  call.write(messageTo(2, 1));
-  call.write(messageTo(2, 2));
+  transport.send(messageTo(2, 1));
+  transport.send(messageTo(2, 2));
   await until(() => store.delivered.length === 1);
   expect(dropped).toBe(1);
 });
@@ -438,16 +449,14 @@ it('asks again where a store is when another one answers there', async () => {
 
 it('takes nothing from a stream that names no cluster, or another one', async () => {
   const { store, openStream } = await startStore();
-  for (const method of [tinykvpb.TinyKv.raft, tinykvpb.TinyKv.snapshot, flotillapb.RaftBatches.raftBatch] as const) {
-    const unnamed = openStream(method as typeof tinykvpb.TinyKv.raft, {});
-    await expect(unnamed.answer).rejects.toMatchObject({
-      code: status.FAILED_PRECONDITION,
-      details: 'cluster: a store has to name its cluster in the header flotilla-cluster-id',
-    });
-    const foreign = openStream(method as typeof tinykvpb.TinyKv.raft, { 'flotilla-cluster-id': '8' });
-    await expect(foreign.answer).rejects.toMatchObject({
-      details: expect.stringContaining('the caller means cluster 8'),
-    });
-  }
-  expect(store.delivered).toEqual([]);
+  const unnamed = openStream(tinykvpb.TinyKv.snapshot, {});
+  await expect(unnamed.answer).rejects.toMatchObject({
+    code: status.FAILED_PRECONDITION,
+    details: 'cluster: a store has to name its cluster in the header flotilla-cluster-id',
+  });
+  const foreign = openStream(tinykvpb.TinyKv.snapshot, { 'flotilla-cluster-id': '8' });
+  await expect(foreign.answer).rejects.toMatchObject({
+    details: expect.stringContaining('the caller means cluster 8'),
+  });
+  expect(store.snapshots).toEqual([]);
 });

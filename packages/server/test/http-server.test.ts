@@ -1,4 +1,4 @@
-import { metapb } from '@flotilla/protocol';
+import { flotillapb, kvrpcpb, metapb, tinykvpb } from '@flotilla/protocol';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
 import { Registry } from 'prom-client';
 import { expect, it, onTestFinished } from 'vitest';
@@ -12,6 +12,7 @@ import {
   storeStatus,
   testServerConfig,
 } from '../src/index.ts';
+import { callService } from './call-service.ts';
 import { FakeStore, testPeer } from './fake-store.ts';
 
 const logger = createMemoryLogger();
@@ -125,14 +126,7 @@ it('measures the calls that services answer', async () => {
   const describe = () => metapb.Store.create({ id: 1, address: 'here:1' });
   const admin = createAdminService({ ...options, describe, startTimeMs: 5, version: '1', observe });
   const kv = createTinyKvService({ ...options, observe });
-  const { default: grpc } = await import('@grpc/grpc-js');
-  const call = Object.assign(new (await import('node:events')).EventEmitter(), {
-    request: Buffer.alloc(0),
-    metadata: new grpc.Metadata(),
-  });
-  const run = (handler: unknown) =>
-    new Promise((resolve) => (handler as (call: unknown, answer: unknown) => void)(call, resolve));
-  await run(admin.implementation['storeStatus']);
-  await run(kv.implementation['rawGet']);
+  await callService(admin, flotillapb.Admin.storeStatus, flotillapb.StoreStatusRequest.create());
+  await expect(callService(kv, tinykvpb.TinyKv.rawGet, kvrpcpb.RawGetRequest.create())).rejects.toThrow();
   expect(seen).toEqual(['/flotillapb.Admin/StoreStatus 0', '/tinykvpb.TinyKv/RawGet 3']);
 });

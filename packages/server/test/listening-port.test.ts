@@ -1,5 +1,5 @@
 import { createServer as createHttpServer } from 'node:http';
-import { connect, createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import { connect, type IncomingHttpHeaders } from 'node:http2';
 import { connect as connectSocket, type Socket } from 'node:net';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { recognise } from '@flotilla/rpc/server';
@@ -12,15 +12,11 @@ import { FakeStore, testContext } from './fake-store.ts';
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const { TinyKv } = tinykvpb;
 
-/** A port with the store's services, another HTTP/2 server for paths below `/other`, an HTTP/1.1 server and an echo. */
+const grpc = { ':method': 'POST', 'content-type': 'application/grpc' };
+
+/** A port with the store's services, a neighbour for paths below `/other`, an HTTP/1.1 server and an echo. */
 async function openSharedPort(): Promise<{ readonly port: number; readonly requests: IncomingHttpHeaders[] }> {
   const requests: IncomingHttpHeaders[] = [];
-  const http2 = createServer();
-  http2.on('stream', (stream: ServerHttp2Stream, headers) => {
-    requests.push(headers);
-    stream.respond({ ':status': 200 });
-    stream.end('other');
-  });
   const http1 = createHttpServer((request, response) => response.end(`http ${request.url}`));
   const echo: PortProtocol = {
     name: 'echo',
@@ -35,7 +31,10 @@ async function openSharedPort(): Promise<{ readonly port: number; readonly reque
     protocols: [echo],
     neighbour: {
       servesPath: (path) => path.startsWith('/other'),
-      serveHttp2: (socket) => http2.emit('connection', socket),
+      callsOf: () => (stream) => {
+        requests.push(Object.fromEntries(stream.headers.fields));
+        stream.respond(Buffer.from('other'));
+      },
       serveHttp1: (socket) => http1.emit('connection', socket),
       close: async () => {},
     },
@@ -51,7 +50,7 @@ function request(port: number, headers: IncomingHttpHeaders): Promise<string> {
   return new Promise((resolve, reject) => {
     const session = connect(`http://127.0.0.1:${port}`);
     session.on('error', reject);
-    const stream = session.request(headers);
+    const stream = session.request({ ...grpc, ...headers });
     let body = '';
     stream.on('data', (chunk) => {
       body += String(chunk);
@@ -84,7 +83,7 @@ it('tells protocols apart by their first bytes, however few come at once', async
   expect(await answer.text()).toBe('http /path');
 });
 
-it('gives an HTTP/2 connection to the server of its first request', async () => {
+it('gives each call of gRPC to the server of its path', async () => {
   const { port } = await openSharedPort();
   const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1 });
   const put = kvrpcpb.RawPutRequest.create({ context: testContext, key: Buffer.from('a'), value: Buffer.alloc(4_000) });
@@ -102,13 +101,19 @@ it('gives an HTTP/2 connection to the server of its first request', async () => 
 it.each(['http://127.0.0.1:2379', 'http://a.b-c:1/x'])('takes the URL %s for an authority', async (authority) => {
   const { port, requests } = await openSharedPort();
   expect(await request(port, { ':path': '/other', ':authority': authority, 'x-more': 'yes' })).toBe('other');
-  expect(requests).toMatchObject([{ ':authority': authority.replaceAll('/', '.'), 'x-more': 'yes' }]);
+  expect(requests).toMatchObject([{ ':authority': authority, 'x-more': 'yes' }]);
 });
 
 it('reads a request whose client writes the names of its fields out, as Python does', async () => {
   const { port, requests } = await openSharedPort();
   const text = (value: string): Buffer => Buffer.from([value.length, ...Buffer.from(value)]);
-  const fields = { ':method': 'POST', ':scheme': 'http', ':path': '/other', ':authority': 'http://a:1' };
+  const fields = {
+    ':method': 'POST',
+    ':scheme': 'http',
+    ':path': '/other',
+    ':authority': 'http://a:1',
+    'content-type': 'application/grpc',
+  };
   const block = Buffer.concat(
     Object.entries(fields).flatMap(([name, value]) => [Buffer.from([0x40]), text(name), text(value)]),
   );
@@ -125,7 +130,7 @@ it('reads a request whose client writes the names of its fields out, as Python d
     answer += String(chunk);
     if (answer.includes('other')) break;
   }
-  expect(requests).toMatchObject([{ ':path': '/other', ':authority': 'http:..a:1' }]);
+  expect(requests).toMatchObject([{ ':path': '/other', ':authority': 'http://a:1' }]);
 });
 
 it('answers the pings of a client that has nothing to ask yet', async () => {
@@ -139,7 +144,7 @@ it('answers the pings of a client that has nothing to ask yet', async () => {
     });
     expect(echoed.toString()).toBe(payload);
   }
-  const stream = session.request({ ':path': '/other' });
+  const stream = session.request({ ...grpc, ':path': '/other' });
   stream.resume();
   await new Promise((resolve) => stream.on('end', resolve));
 });

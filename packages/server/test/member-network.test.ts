@@ -1,6 +1,6 @@
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { flotillapb } from '@flotilla/protocol';
-import { serveClientStream, serveUnary, undecoded } from '@flotilla/rpc/server';
+import { serveClientStream, serveUnary } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../test-harness/test/until.ts';
@@ -48,19 +48,15 @@ test.each([
   const context = { logger: silentLogger, maxRequestBytes: 1_024, nowMs: () => 0, observe() {} };
   const { deliver, deliverWhole } = flotillapb.Members;
   const ways: string[] = [];
-  const service = {
-    definition: { deliver: undecoded(deliver), ...(hasWhole && { deliverWhole: undecoded(deliverWhole) }) },
-    implementation: {
-      deliver: serveClientStream(deliver, context, async (pieces) => {
-        for await (const _piece of pieces) ways.push('stream');
-        return {};
-      }),
-      deliverWhole: serveUnary(deliverWhole, context, async () => {
-        ways.push('whole');
-        return {};
-      }),
-    },
-  };
+  const inPieces = serveClientStream(deliver, context, async ({ requests }) => {
+    for await (const _piece of requests) ways.push('stream');
+    return {};
+  });
+  const whole = serveUnary(deliverWhole, context, async () => {
+    ways.push('whole');
+    return {};
+  });
+  const service = { methods: hasWhole ? [inPieces, whole] : [inPieces] };
   const config = defaultServerConfig;
   const server = await startGrpcServer({ services: [service], listen: '127.0.0.1:0', config, runtime });
   onTestFinished(async () => void (await server.close()));

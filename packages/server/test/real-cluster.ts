@@ -29,6 +29,7 @@ import {
   type ServerConfig,
   startGrpcServer,
 } from '../src/index.ts';
+import { raftOfPort } from './test-server.ts';
 
 /** What outlives a store's crash, and what runs now. */
 interface RealNode {
@@ -125,7 +126,7 @@ export class RealCluster {
       node.commandConnections += 1;
       commands.serve(socket);
     };
-    const protocols = node.isFormer ? [] : [{ ...commands, serve }];
+    const protocols = [raftOfPort({ store, config, runtime }), ...(node.isFormer ? [] : [{ ...commands, serve }])];
     const server = await startGrpcServer({ services, listen: node.address, config, runtime, protocols });
     node.running = { store, server, transport };
   }

@@ -1,10 +1,9 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
-import { Connection } from '@flotilla/rpc/client';
+import { Connection, type StatusError } from '@flotilla/rpc';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import type { Invitation, SchedulerMember } from '@flotilla/scheduler';
 import { GrpcSchedulerClient, OperatorClient } from '@flotilla/scheduler-client';
-import type { ServiceError } from '@grpc/grpc-js';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { MemberRaft } from '../../scheduler/src/member/member-raft.ts';
 import { eventually } from '../../test-harness/test/until.ts';
@@ -98,15 +97,15 @@ describe('members of a scheduler', () => {
     const request = { header: { clusterId: people.clusterId }, count: 1 };
     const patience = { connectTimeoutMs: 60_000, keepaliveTimeMs: 60_000, keepaliveTimeoutMs: 60_000 };
     const [atFormer, ...atOthers] = [former, ...processes.filter((each) => each !== former)].map(
-      ({ address }) => new Connection({ address, clusterId: undefined, ...patience, channelOptions: {}, runtime }),
+      ({ address }) => new Connection({ address, clusterId: undefined, ...patience, runtime }),
     );
     for (const connection of [atFormer!, ...atOthers]) {
       onTestFinished(() => connection.close());
-      await connection.ready();
+      await connection.call(schedulerpb.Scheduler.getMembers, schedulerpb.GetMembersRequest.create(), {});
     }
     const handingOver = former.member.handOver();
     const refused = await atFormer!.call(schedulerpb.Scheduler.allocTimestamps, request, {});
-    const [hint] = (refused as { cause: ServiceError }).cause.metadata.get('flotilla-scheduler-leader');
+    const hint = (refused as { cause: StatusError }).cause.trailers?.['flotilla-scheduler-leader'];
     const atHeir = atOthers.find(({ address }) => address === hint);
     const served = await atHeir?.call(schedulerpb.Scheduler.allocTimestamps, request, {});
     expect(served?.type === 'answered' && served.response.timestamp?.physical).toBeGreaterThan(before.physical);
@@ -134,7 +133,7 @@ describe('members of a scheduler', () => {
     closing.push(server);
     const patience = { connectTimeoutMs: 60_000, keepaliveTimeMs: 60_000, keepaliveTimeoutMs: 60_000 };
     const address = `127.0.0.1:${server.address.port}`;
-    const connection = new Connection({ address, clusterId: undefined, ...patience, channelOptions: {}, runtime });
+    const connection = new Connection({ address, clusterId: undefined, ...patience, runtime });
     onTestFinished(() => connection.close());
     const outcome = await connection.call(schedulerpb.Scheduler.getStore, schedulerpb.GetStoreRequest.create(), {});
     expect(outcome).toMatchObject({ cause: { details: 'no member of the scheduler leads at this moment' } });

@@ -4,9 +4,11 @@ import { Client, type ClientWritableStream, credentials, Metadata, type ServiceE
 import { onTestFinished } from 'vitest';
 import {
   createMachineService,
+  createRaftProtocol,
   createRawBatchService,
   createTinyKvService,
   type GrpcServer,
+  type PortProtocol,
   type ServerConfig,
   startGrpcServer,
   testServerConfig,
@@ -37,7 +39,8 @@ export async function startTestServer(partial: Partial<ServerConfig> = {}, store
   const config = { ...testServerConfig, ...partial };
   const options = { store, config, runtime };
   const services = [createTinyKvService(options), createRawBatchService(options), createMachineService(options)];
-  const server = await startGrpcServer({ services, listen: ':0', config, runtime });
+  const protocols = [raftOfPort(options)];
+  const server = await startGrpcServer({ services, protocols, listen: ':0', config, runtime });
   const target = `127.0.0.1:${server.address.port}`;
   const client = new Client(target, credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1 });
   onTestFinished(async () => {
@@ -88,4 +91,16 @@ function metadataOf(headers: Readonly<Record<string, string>>): Metadata {
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
   return metadata;
+}
+
+/** The raft protocol, whose connections end with their port. */
+export function raftOfPort(options: Parameters<typeof createRaftProtocol>[0]): PortProtocol {
+  const raft = createRaftProtocol(options);
+  return {
+    ...raft,
+    async shutDown() {
+      raft.close();
+      return 'ended';
+    },
+  };
 }

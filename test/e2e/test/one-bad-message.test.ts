@@ -8,14 +8,16 @@ import {
   schedulerpb,
   tinykvpb,
 } from '@flotilla/protocol';
+import { Connection } from '@flotilla/rpc';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { type NodeStatus, waitUntil } from '@flotilla/test-harness';
-import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
+import { Client, credentials, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
 import { asBuffer } from '../src/from-checkout.ts';
 
+const raftOpening = Buffer.from('FLOTILLA-RAFT/1\n');
 const key = Buffer.from('k');
 const runtime = createSystemRuntime({ logger: silentLogger });
 const stranger = metapb.Peer.create({ id: 9_999, storeId: 99 });
@@ -42,12 +44,9 @@ describe.each([1, 3])('one bad message to a cluster of %i', (count) => {
     node: number,
     { path }: Pick<MethodDefinition<unknown, unknown>, 'path'>,
     bytes: Uint8Array,
-    headers: Readonly<Record<string, string>> = {},
   ): Promise<status> {
     const client = new Client(cluster.processes.planOf(node).listen, credentials.createInsecure());
-    const metadata = new Metadata();
-    for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
-    const call = client.makeBidiStreamRequest(path, (each: Uint8Array) => asBuffer(each), asBuffer, metadata);
+    const call = client.makeBidiStreamRequest(path, (each: Uint8Array) => asBuffer(each), asBuffer);
     // The status tells of errors too; without a listener they would end the process.
     call.on('error', () => {});
     call.resume();
@@ -83,7 +82,6 @@ describe.each([1, 3])('one bad message to a cluster of %i', (count) => {
   test('of raft, in the name of a stranger or with a term near 2^53, takes no region away', async () => {
     const peers = await replicas();
     const { region } = (await scheduler.getRegion(Buffer.from('rk')))!;
-    const headers = { 'flotilla-cluster-id': String(scheduler.clusterId) };
     for (const node of cluster.processes.plans.keys()) {
       const storeId = await storeOf(node);
       const toPeer = peers.find((peer) => peer.storeId === storeId)!;
@@ -94,8 +92,15 @@ describe.each([1, 3])('one bad message to a cluster of %i', (count) => {
         { fromPeer: stranger, toPeer: { ...toPeer, id: 8_888 }, message: eraftpb.Message.create({ ...raft, term: 9 }) },
         { fromPeer: stranger, toPeer, isTombstone: true },
       ].map((fields) => raft_serverpb.RaftMessage.create({ ...fields, regionId: region.id, regionEpoch: huge }));
-      const batch = flotillapb.RaftMessageBatch.encode({ messages });
-      expect(await send(node, flotillapb.RaftBatches.raftBatch, batch, headers)).toBe(status.OK);
+      const patience = { connectTimeoutMs: 60_000, keepaliveTimeMs: 60_000, keepaliveTimeoutMs: 60_000 };
+      const address = cluster.processes.planOf(node).listen;
+      const connection = new Connection({ address, clusterId: scheduler.clusterId, ...patience, runtime });
+      const { promise: ended, resolve: onEnd } = Promise.withResolvers();
+      const stream = await connection.oneWayBatches(flotillapb.RaftMessageBatch, raftOpening, { onEnd });
+      stream.write({ messages });
+      stream.end();
+      expect(await ended).toBeUndefined();
+      connection.close();
     }
     await expectUnharmed(peers);
   });
@@ -132,9 +137,7 @@ describe.each([1, 3])('one bad message to a cluster of %i', (count) => {
   test('between stores that names no cluster is not taken in', async () => {
     const peers = await replicas();
     for (const node of cluster.processes.plans.keys()) {
-      for (const method of [tinykvpb.TinyKv.raft, tinykvpb.TinyKv.snapshot, flotillapb.RaftBatches.raftBatch]) {
-        expect(await send(node, method, new Uint8Array())).toBe(status.FAILED_PRECONDITION);
-      }
+      expect(await send(node, tinykvpb.TinyKv.snapshot, new Uint8Array())).toBe(status.FAILED_PRECONDITION);
     }
     await expectUnharmed(peers);
   });

@@ -7,19 +7,11 @@ import { join } from 'node:path';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { DiscoveryServer } from '@flotilla/discovery';
 import { callOpening, schedulerpb } from '@flotilla/protocol';
-import { textFrame } from '@flotilla/rpc';
-import { Connection } from '@flotilla/rpc/client';
+import { Connection, textFrame } from '@flotilla/rpc';
 import { createMemoryLogger, createSystemRuntime, type MemoryLogger, type Runtime } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles, createClusterAgent, dial, secureContextOptions } from '@flotilla/security';
-import {
-  defaultServerConfig,
-  type GrpcServer,
-  serveUnary,
-  startGrpcServer,
-  startHttpServer,
-  undecoded,
-} from '@flotilla/server';
+import { defaultServerConfig, type GrpcServer, serveUnary, startGrpcServer, startHttpServer } from '@flotilla/server';
 import { Registry } from 'prom-client';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { until } from '../../../../packages/test-harness/test/until.ts';
@@ -97,16 +89,15 @@ async function serve(runtime: Runtime): Promise<{ readonly server: GrpcServer; r
   let id = 0;
   const services = [
     {
-      definition: { getMembers: undecoded(Scheduler.getMembers), allocID: undecoded(Scheduler.allocID) },
-      implementation: {
-        getMembers: serveUnary(Scheduler.getMembers, context, async () => {
+      methods: [
+        serveUnary(Scheduler.getMembers, context, async () => {
           return schedulerpb.GetMembersResponse.create({ header });
         }),
-        allocID: serveUnary(Scheduler.allocID, context, async () => {
+        serveUnary(Scheduler.allocID, context, async () => {
           id += 1;
           return schedulerpb.AllocIDResponse.create({ header, id });
         }),
-      },
+      ],
     },
   ];
   const server = await startGrpcServer({ services, listen: '127.0.0.1:0', config: defaultServerConfig, runtime });
@@ -365,7 +356,6 @@ describe('a client that goes on calling after a refusal is served once the port 
       address,
       clusterId: undefined,
       ...patience,
-      channelOptions: {},
       runtime: ofClient,
     });
     onTestFinished(() => connection.close());

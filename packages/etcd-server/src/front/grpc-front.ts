@@ -1,18 +1,16 @@
 import type { Socket } from 'node:net';
 import { types } from 'node:util';
-import { asBuffer, decodeLimited, WireError } from '@flotilla/protocol';
+import { asBuffer, WireError } from '@flotilla/protocol';
 import { descriptorBudget, type SparePlace } from '@flotilla/rpc';
 import {
-  type CallStream,
-  cutShort,
   frameOf,
   type GrpcSession,
   GrpcSessions,
+  GrpcStream,
   type Http2Stream,
   http2Error,
   type PulledResponse,
   prefixBytes,
-  RequestMessages,
   refuseUnknown,
   type ServeCall,
   type ServedMethod,
@@ -28,7 +26,6 @@ import type { CallMeter } from './call-meter.ts';
 import { type ConnectedClient, refuseOtherUser } from './connected-client.ts';
 import { callerGone, GrpcCall } from './grpc-call.ts';
 import type { LeaderGuard } from './leader-guard.ts';
-import { MessageQueue } from './message-queue.ts';
 import { healthCheckPath } from './method-access.ts';
 
 /** The largest request that is read: what etcd refuses as too large, and some more, so that the refusal is etcd's own. */
@@ -160,44 +157,11 @@ export class GrpcFront {
   }
 
   #serveStream(stream: Http2Stream, served: StreamMethod, client: Client): void {
-    const frames = new RequestMessages(stream, maxMessageBytes);
-    const { request, response } = served.method;
-    const requests = new MessageQueue<unknown>(longestQueue);
-    requests.onDrain = () => stream.resume();
-    stream.onData = (chunk) => {
-      this.#meter.receivedBytes += chunk.length;
-      try {
-        const messages = frames.push(chunk).map((bytes) => decodeLimited(request.decode, frames.unpack(bytes)));
-        if (messages.length > 0 && !requests.push(messages)) stream.pause();
-      } catch (error) {
-        requests.fail(error);
-      }
-    };
-    stream.onEnd = () => (frames.isWithinMessage ? requests.fail(cutShort) : requests.end());
-    if (stream.headers.get('hasleader') === 'true') {
-      stream.whenClosed(this.#leaderGuard.add((error) => requests.fail(error)));
-    }
-    stream.whenClosed(() => requests.fail(callerGone));
-    const call = new GrpcCall(stream, client);
-    const sendBytes = (bytes: Uint8Array, rest?: Uint8Array): Promise<void> => {
-      const length = bytes.length + (rest?.length ?? 0);
-      this.#meter.sentBytes += length;
-      const hasRoom = stream.write(frameOf(bytes, length));
-      return (rest === undefined ? hasRoom : stream.write(asBuffer(rest))) ? done : stream.drained();
-    };
-    const callStream: CallStream<unknown, unknown> = {
-      token: call.token,
-      identity: call.identity,
-      commonName: call.commonName,
-      get signal() {
-        return call.signal;
-      },
-      requests,
-      sendBytes,
-      send: (message) => sendBytes(response.encode(message)),
-      fail: (error) => requests.fail(error),
-    };
-    served.serve(callStream).then(
+    const options = { maxMessageBytes, longestQueue, gone: callerGone, meter: this.#meter };
+    const messages = new GrpcStream(client.session, stream, served.method, options);
+    if (stream.headers.get('hasleader') === 'true') stream.whenClosed(this.#leaderGuard.add(messages.fail));
+    const { commonName, identity, token } = new GrpcCall(stream, client);
+    served.serve(Object.assign(messages, { commonName, identity, token })).then(
       () => stream.finish(),
       (error: unknown) => refuse(stream, this.#errorOf(error, served)),
     );
@@ -211,8 +175,6 @@ export class GrpcFront {
     return etcdError('stopped');
   }
 }
-
-const done = Promise.resolve();
 
 type Refusal = EtcdError | UnreadableRequest;
 

@@ -5,10 +5,10 @@ import { type Identity, onRetired } from '@flotilla/security';
 import { PacedCalls } from '../answer-budget.ts';
 import { decodeRequest } from '../grpc/grpc-service.ts';
 import { grpcStatus } from '../grpc/grpc-status.ts';
-import { endOfFailure } from '../grpc/handler-call.ts';
 import { maxAnswerBytes } from '../limits.ts';
 import type { PortProtocol } from '../port/port-protocol.ts';
-import type { BoundMethod, CallOrigin, UnaryFailure } from '../unary-method.ts';
+import type { CallStatus } from '../request-error.ts';
+import type { BoundMethod, CallOrigin } from '../unary-method.ts';
 import { retirementId } from './call-channel.ts';
 import { createFramedProtocol } from './framed-protocol.ts';
 
@@ -120,9 +120,8 @@ function answerOf(response: Uint8Array): Answer {
   return { code: grpcStatus.RESOURCE_EXHAUSTED, details };
 }
 
-function refusalOf(failure: UnaryFailure): Answer {
-  const { code, message: details, trailers = {} } = endOfFailure(failure);
-  return { code, details, trailers: Object.entries(trailers).map(([key, value]) => ({ key, value: String(value) })) };
+function refusalOf({ code, details, trailers = {} }: CallStatus): Answer {
+  return { code, details, trailers: Object.entries(trailers).map(([key, value]) => ({ key, value })) };
 }
 
 function originOf(socket: Socket, named: string): CallOrigin {

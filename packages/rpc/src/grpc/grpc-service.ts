@@ -1,21 +1,34 @@
-import { decodeLimited, type MethodDefinition } from '@flotilla/protocol';
+import { asBuffer, type CodedMethod, decodeLimited, type MethodDefinition } from '@flotilla/protocol';
 import type { Logger } from '@flotilla/runtime';
-import type {
-  handleClientStreamingCall,
-  handleUnaryCall,
-  ServerReadableStream,
-  ServiceDefinition,
-  UntypedServiceImplementation,
-} from '@grpc/grpc-js';
 import { isInternal, RequestError, statusOf } from '../request-error.ts';
-import type { UnaryAnswer, UnaryCaller, UnaryFailure } from '../unary-method.ts';
-import { checkNamedCluster, namedClusterOf, requireCluster } from './cluster-header.ts';
-import { failureFor, headersOf } from './handler-call.ts';
+import type { MessageStream, StreamMethod, UnaryMethod } from '../served-method.ts';
+import type { UnaryCall, UnaryCaller } from '../unary-method.ts';
+import { checkNamedCluster, requireCluster } from './cluster-header.ts';
 
-/** A service that a gRPC server can serve. */
+/** What the handler of a stream knows of its caller, beside the messages. */
+export interface StreamCaller {
+  /** The caller's end of the connection, as `host:port`. */
+  readonly address: string;
+  /** The cluster that the caller has named, if any. */
+  readonly namedCluster: string | undefined;
+  /** Whether a response waits for the caller to read. */
+  readonly isFull: boolean;
+}
+
+/** A stream of one of Flotilla's services. Its requests are bytes, which the handler decodes within its own limits. */
+export type ServiceStream<Response = unknown> = MessageStream<Buffer, Response> & StreamCaller;
+/** The requests of a stream. */
+export type RequestStream = Pick<ServiceStream, 'fail' | 'requests'>;
+/** A single call of one of Flotilla's services. */
+export type UnaryServiceMethod = UnaryMethod<UnaryCall, Uint8Array>;
+/** A stream of one of Flotilla's services. */
+export type StreamServiceMethod = StreamMethod<StreamCaller>;
+/** A method of one of Flotilla's services. The caller is told the `statusOf` what its handler rejects with. */
+export type ServiceMethod = UnaryServiceMethod | StreamServiceMethod;
+
+/** A service that a port can serve. */
 export interface GrpcService {
-  readonly definition: ServiceDefinition;
-  readonly implementation: UntypedServiceImplementation;
+  readonly methods: readonly ServiceMethod[];
   /** Ends calls that would go on for ever, so that a shutdown need not cut them off. */
   drain?(): void;
 }
@@ -38,16 +51,6 @@ export interface CallContext {
 export type UnaryHandler<Request, Response> = (request: Request, caller?: UnaryCaller) => Promise<Response>;
 
 /**
- * A method whose requests reach the handler as bytes: decoding happens where its failure can be answered with a status of
- * our choice, while grpc-js answers a failing deserializer with `INTERNAL`.
- */
-export function undecoded<Request, Response>(
-  method: MethodDefinition<Request, Response>,
-): MethodDefinition<Buffer, Response> {
-  return { ...method, requestSerialize: (bytes) => bytes, requestDeserialize: (bytes) => bytes };
-}
-
-/**
  * Decodes what a caller sent.
  *
  * @throws {RequestError} with code `invalidArgument` when the bytes are not the message they should be, or when its lists have more
@@ -62,53 +65,31 @@ export function decodeRequest<Request>(decode: (bytes: Buffer) => Request, bytes
   }
 }
 
-/** Serves a single-request method: checks the request's size, decodes it, and turns what the handler throws into a status. */
+/** Serves a single-request method: checks the request's size, decodes it, and has the guard check it. */
 export function serveUnary<Request, Response>(
   method: MethodDefinition<Request, Response>,
   context: CallContext,
   handler: UnaryHandler<Request, Response>,
-): handleUnaryCall<Buffer, Response> {
-  const { clusterId, logger, maxRequestBytes, nowMs, observe } = context;
-  return unaryHandlerOf(async (bytes, call) => {
-    const startMs = nowMs();
-    try {
-      if (clusterId !== undefined) checkNamedCluster(call.namedCluster, clusterId);
-      if (bytes.length > maxRequestBytes) {
-        throw new RequestError('invalidArgument', `request: ${bytes.length} bytes, the limit is ${maxRequestBytes}`);
+): UnaryServiceMethod {
+  const { nowMs, observe } = context;
+  return {
+    type: 'unary',
+    method: method as CodedMethod<Request, Response>,
+    async answer(bytes, call) {
+      const startMs = nowMs();
+      try {
+        checkNamedCluster(call.namedCluster, context.clusterId);
+        const response = await handler(call.admit(readRequest(method, context, bytes)), call);
+        call.noteAnswer(response);
+        const encoded = method.responseSerialize(response);
+        observe(method.path, 0, nowMs() - startMs, response);
+        return encoded;
+      } catch (error) {
+        observeFailure(context, method.path, startMs, error);
+        throw error;
       }
-      const response = await handler(call.admit(decodeRequest(method.requestDeserialize, bytes)), call);
-      observe(method.path, 0, nowMs() - startMs, response);
-      return response;
-    } catch (error) {
-      const status = statusOf(error);
-      observe(method.path, status.code, nowMs() - startMs);
-      logUnforeseen(logger, method.path, error);
-      throw status;
-    }
-  });
-}
-
-const answers = new WeakMap<object, UnaryAnswer>();
-
-/**
- * The handler by which any server of grpc-js can serve an answer. A port of ours takes the answer out again with `answerOf`, and calls it
- * without grpc-js's objects.
- */
-export function unaryHandlerOf<Response>(answer: UnaryAnswer<Response>): handleUnaryCall<Buffer, Response> {
-  const handler: handleUnaryCall<Buffer, Response> = (served, callback) => {
-    const call = { namedCluster: namedClusterOf(headersOf(served)), admit: <Request>(decoded: Request) => decoded };
-    answer(served.request, call).then(
-      (response) => callback(null, response),
-      (failure: UnaryFailure) => callback(failureFor(served, failure)),
-    );
+    },
   };
-  answers.set(handler, answer);
-  return handler;
-}
-
-/** The answer behind a handler; `undefined` for a handler that was written for grpc-js. */
-export function answerOf(handler: object | undefined): UnaryAnswer | undefined {
-  return handler && answers.get(handler);
 }
 
 /** A method that this server knows of and does not offer. */
@@ -116,82 +97,77 @@ export function serveUnimplemented<Request, Response>(
   method: MethodDefinition<Request, Response>,
   context: CallContext,
   message: string,
-): handleUnaryCall<Buffer, Response> {
+): UnaryServiceMethod {
   return serveUnary(method, context, async () => {
     throw new RequestError('unimplemented', message);
   });
 }
 
-/**
- * The requests of one call, as bytes; iterated over, they come at the pace at which they are taken.
- * The end of a sender that was cut off looks like the end of one that has finished.
- */
-export interface RequestStream extends AsyncIterable<Buffer> {
-  /**
-   * Hands each request to `handle` as soon as it is there. Resolves when the sender ends, rejects when it is gone, when
-   * the stream is stopped, or with what `handle` throws. Cheaper than iteration where nothing is waited for.
-   */
-  forEach(handle: (bytes: Buffer) => void): Promise<void>;
-  /** Ends the stream here: whoever reads it gets `error`. */
-  stop(error: RequestError): void;
+/** Serves a stream whose handler observes its single messages itself. */
+export function serveMessages<Request, Response>(
+  method: CodedMethod<Request, Response>,
+  serve: (stream: ServiceStream<Response>) => Promise<void>,
+): StreamServiceMethod {
+  const request = { ...method.request, decode: asBuffer };
+  return { type: 'stream', method: { ...method, request }, serve };
+}
+
+/** Serves a stream, which is observed as one call. */
+export function serveStream<Request, Response>(
+  method: CodedMethod<Request, Response>,
+  context: CallContext,
+  serve: (stream: ServiceStream<Response>) => Promise<void>,
+): StreamServiceMethod {
+  const { nowMs, observe } = context;
+  return serveMessages(method, async (stream) => {
+    const startMs = nowMs();
+    try {
+      checkNamedCluster(stream.namedCluster, context.clusterId);
+      await serve(stream);
+      observe(method.path, 0, nowMs() - startMs);
+    } catch (error) {
+      observeFailure(context, method.path, startMs, stream.signal.aborted ? stream.signal.reason : error);
+      throw error;
+    }
+  });
 }
 
 /** Serves a method by which a store streams requests to another and gets one response; the caller has to name its cluster. */
 export function serveClientStream<Request, Response>(
-  method: MethodDefinition<Request, Response>,
+  method: CodedMethod<Request, Response>,
   context: CallContext,
-  handler: (requests: RequestStream) => Promise<Response>,
-): handleClientStreamingCall<Buffer, Response> {
-  const { clusterId, logger, nowMs, observe } = context;
-  return (call, callback) => {
-    const startMs = nowMs();
-    // Without a listener, an error of a stream that nobody reads any more would end the process.
-    call.on('error', () => {});
-    const requests = requestStream(call);
-    const answer = async (): Promise<Response> => {
-      if (clusterId !== undefined) requireCluster(headersOf(call), clusterId);
-      return handler(requests);
-    };
-    answer().then(
-      (response) => {
-        observe(method.path, 0, nowMs() - startMs);
-        callback(null, response);
-      },
-      (error: unknown) => {
-        const status = statusOf(
-          call.cancelled ? new RequestError('cancelled', 'the sender has gone', { cause: error }) : error,
-        );
-        observe(method.path, status.code, nowMs() - startMs);
-        if (!call.cancelled) logUnforeseen(logger, method.path, error);
-        callback(failureFor(call, status));
-      },
-    );
-  };
+  handler: (stream: RequestStream) => Promise<Response>,
+): StreamServiceMethod {
+  return serveStream(method, context, async (stream) => {
+    if (context.clusterId !== undefined) requireCluster(stream.namedCluster, context.clusterId);
+    await stream.send(await handler(stream));
+  });
 }
 
-function requestStream(call: ServerReadableStream<Buffer, unknown>): RequestStream {
-  return {
-    [Symbol.asyncIterator]: () => call[Symbol.asyncIterator]() as AsyncIterator<Buffer>,
-    forEach: (handle) =>
-      new Promise((resolve, reject) => {
-        call.on('data', (bytes: Buffer) => {
-          try {
-            handle(bytes);
-          } catch (error) {
-            call.pause();
-            reject(error);
-          }
-        });
-        call.on('end', resolve);
-        call.on('error', reject);
-        call.on('close', () => reject(new RequestError('cancelled', 'the sender has gone')));
-      }),
-    stop: (error) => {
-      call.destroy(error);
-    },
-  };
+/** Serves a method with one request and a stream of responses. */
+export function serveServerStream<Request, Response>(
+  method: CodedMethod<Request, Response>,
+  context: CallContext,
+  handler: (request: Request, stream: ServiceStream<Response>) => Promise<void>,
+): StreamServiceMethod {
+  return serveStream(method, context, async (stream) => {
+    for await (const bytes of stream.requests) return handler(readRequest(method, context, bytes), stream);
+  });
 }
 
-function logUnforeseen(logger: Logger, path: string, error: unknown): void {
-  if (isInternal(statusOf(error))) logger.error('a call failed', { path, error });
+function readRequest<Request>(
+  { requestDeserialize }: Pick<MethodDefinition<Request, unknown>, 'requestDeserialize'>,
+  { maxRequestBytes }: CallContext,
+  bytes: Uint8Array,
+): Request {
+  if (bytes.length > maxRequestBytes) {
+    throw new RequestError('invalidArgument', `request: ${bytes.length} bytes, the limit is ${maxRequestBytes}`);
+  }
+  return decodeRequest(requestDeserialize, asBuffer(bytes));
+}
+
+function observeFailure({ logger, nowMs, observe }: CallContext, path: string, startMs: number, error: unknown): void {
+  const status = statusOf(error);
+  observe(path, status.code, nowMs() - startMs);
+  if (isInternal(status)) logger.error('a call failed', { path, error });
 }

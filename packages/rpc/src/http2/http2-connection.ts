@@ -89,10 +89,10 @@ export class Http2Connection extends Http2Endpoint<Http2Stream> {
   }
 
   override send(stream: Http2Stream): void {
-    if (stream.firstFields !== undefined && !stream.hasStarted) {
+    if (stream.plain !== undefined && !stream.hasStarted) {
       stream.hasStarted = true;
-      const start = stream.plainStatus === undefined ? this.#answers.start() : this.#answers.status(stream.plainStatus);
-      this.writeHeaders(stream.id, Buffer.concat([start, literals(stream.firstFields)]), false);
+      const { fields, status } = stream.plain;
+      this.writeHeaders(stream.id, Buffer.concat([this.#answers.status(status), literals(fields)]), false);
     }
     super.send(stream);
   }
@@ -114,7 +114,7 @@ export class Http2Connection extends Http2Endpoint<Http2Stream> {
   protected writeEnd(stream: Http2Stream): void {
     const { code, httpStatus, message, trailers } = stream.end as AnswerEnd;
     if (httpStatus !== undefined) this.#writeRefusal(stream, httpStatus, Buffer.from(message));
-    else if (stream.plainStatus !== undefined) this.writeLastData(stream, Buffer.alloc(0));
+    else if (stream.plain !== undefined) this.writeLastData(stream, Buffer.alloc(0));
     else {
       const start = code === 0 ? this.firstHeaders(stream) : undefined;
       if (start !== undefined) this.writeHeaders(stream.id, start, false);

@@ -19,10 +19,8 @@ export class Http2Stream extends StreamFlow {
   readonly id: number;
   readonly headers: RequestHeaders;
   end: AnswerEnd | undefined;
-  /** Further headers of the answer, which leave without waiting for its first bytes. */
-  firstFields?: HeaderFields | undefined = undefined;
   /** Set if the answer is plain HTTP, without gRPC's headers and trailers. */
-  plainStatus?: number | undefined = undefined;
+  plain: { readonly status: number; readonly fields: HeaderFields } | undefined = undefined;
 
   constructor(connection: FlowConnection, id: number, headers: RequestHeaders, sendWindow: number) {
     super(connection, sendWindow);
@@ -39,21 +37,11 @@ export class Http2Stream extends StreamFlow {
     return this.hasPeerEnded;
   }
 
-  set isRequestOver(isOver: boolean) {
-    this.hasPeerEnded = isOver;
-  }
-
-  /** Sends the answer's headers now, unless they have left. */
-  begin(fields: HeaderFields): void {
-    if (this.isOver || this.hasStarted) return;
-    this.firstFields = fields;
-    this.connection.send(this);
-  }
-
-  /** Sends the headers of an answer that is plain HTTP. */
+  /** Sends the headers of an answer that is plain HTTP, without waiting for its first bytes. */
   beginPlain(status: number, fields: HeaderFields): void {
-    this.plainStatus = status;
-    this.begin(fields);
+    if (this.isOver || this.hasStarted) return;
+    this.plain = { status, fields };
+    this.connection.send(this);
   }
 
   /** Ends the answer, behind what was written. */

@@ -58,12 +58,17 @@ export abstract class StreamFlow {
     return this.#isClosed;
   }
 
+  /** Whether the writer should wait for {@link drained}. */
+  get isFull(): boolean {
+    return !this.#isClosed && (this.pending.length > 0 || this.connection.isFull);
+  }
+
   /** Sends bytes; false when the caller should wait for {@link drained}. */
   write(bytes: Buffer): boolean {
     if (this.isOver) return true;
     this.pending.push(bytes);
     this.connection.send(this);
-    return this.pending.length === 0 && !this.connection.isFull;
+    return !this.isFull;
   }
 
   /** Ends everything at once. */
@@ -92,7 +97,7 @@ export abstract class StreamFlow {
   /** Resolves when there is room for more, or the peer has gone. */
   drained(): Promise<void> {
     return new Promise((resolve) => {
-      if (this.#isClosed || (this.pending.length === 0 && !this.connection.isFull)) resolve();
+      if (!this.isFull) resolve();
       else if (this.#whenDrained === undefined) this.#whenDrained = [resolve];
       else this.#whenDrained.push(resolve);
     });

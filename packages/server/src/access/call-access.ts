@@ -180,7 +180,6 @@ const tables = [
     regionHash: call(monitor, cluster.regionHash),
     storeHistory: call(monitor, cluster.storeHistory),
   }),
-  rulesOf(flotillapb.RaftBatches, { raftBatch: 'node' }),
   rulesOf(healthpb.Health, { check: call('open', cluster.healthCheck) }),
 ];
 

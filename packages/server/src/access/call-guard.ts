@@ -1,10 +1,8 @@
 import { types } from 'node:util';
-import type { MethodDefinition } from '@flotilla/protocol';
 import { RequestError, type SparePlace, statusOf } from '@flotilla/rpc';
-import { type BoundMethod, decodeRequest, headersOf, type UnaryAnswer } from '@flotilla/rpc/server';
+import type { BoundMethod, ServiceStream, UnaryServiceMethod } from '@flotilla/rpc/server';
 import type { Logger } from '@flotilla/runtime';
-import { type AccessList, Audit, describeIdentity, hashOfKey, type Identity, tokenHeader } from '@flotilla/security';
-import type { ServerDuplexStream, ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
+import { type AccessList, Audit, describeIdentity, hashOfKey, type Identity } from '@flotilla/security';
 import { defaultServerConfig } from '../config.ts';
 import { aboutCluster, guardedCalls, largeAnswers, order } from './call-access.ts';
 import { Caller, noteCaller } from './caller.ts';
@@ -29,19 +27,6 @@ export interface Peer {
   /** For a connection that came when the process had no room for clients. */
   readonly sparePlace?: SparePlace | undefined;
 }
-
-/** A single call as a port offers it. */
-export interface OfferedAnswer {
-  readonly path: string;
-  readonly answer: UnaryAnswer;
-  readonly encode: (response: unknown) => Uint8Array;
-}
-
-/** A handler as grpc-js calls it. */
-export type GrpcHandler = (
-  call: ServerUnaryCall<unknown, unknown> | ServerDuplexStream<unknown, unknown>,
-  callback?: sendUnaryData<unknown>,
-) => void;
 
 /** Refuses the unauthorized calls of a port's connections, and audits administrative orders. */
 export class CallGuard {
@@ -79,7 +64,8 @@ export class CallGuard {
   }
 
   /** A single call as one connection may make it. The request is decoded by the answer, and the object that is checked is the one that runs. */
-  bind({ answer, encode, path }: OfferedAnswer, peer: Peer): BoundMethod {
+  bind(served: UnaryServiceMethod, peer: Peer): BoundMethod {
+    const { path } = served.method;
     return {
       isPaced: largeAnswers.has(path),
       answer: (bytes, { isGone = () => false, namedCluster, token }) => {
@@ -90,45 +76,16 @@ export class CallGuard {
           return Promise.reject(statusOf(error));
         }
         const admit = <Request>(request: Request): Request => this.#admit(path, request, caller, peer);
-        return answer(bytes, { namedCluster, admit, connection: peer, isGone }).then((response) => {
-          try {
-            caller?.noteAnswer(path, response);
-            return encode(response);
-          } catch (error) {
-            throw statusOf(error);
-          }
-        });
+        const noteAnswer = (response: unknown): void => caller?.noteAnswer(path, response);
+        return served.answer(bytes, { namedCluster, admit, noteAnswer, connection: peer, isGone }).catch(throwStatus);
       },
     };
   }
 
-  /** Guards a stream, whose handler has each message checked by `callerOf(call)`, or a single call that a program has written for grpc-js. */
-  guard(
-    method: Pick<MethodDefinition<unknown, unknown>, 'path' | 'responseStream'>,
-    handler: GrpcHandler,
-    peer: Peer,
-  ): GrpcHandler {
-    const { path, responseStream } = method;
-    const known = guardedCalls.get(path)?.method;
-    return (call, callback) => {
-      try {
-        const caller = this.#begin(path, peer, headersOf(call).get(tokenHeader)[0]?.toString());
-        if (caller !== undefined) noteCaller(call, caller);
-        if (known !== undefined && !responseStream && 'request' in call && Buffer.isBuffer(call.request)) {
-          const request = decodeRequest(known.requestDeserialize, call.request);
-          call.request = known.requestSerialize(this.#admit(path, request, caller, peer));
-        } else if (caller?.isBound === true && !responseStream && 'request' in call) {
-          call.request = this.#admit(path, call.request, caller, peer);
-        }
-      } catch (error) {
-        // Without a listener, an error of a caller that has gone would end the process.
-        (call as ServerDuplexStream<unknown, unknown>).on('error', () => {});
-        if (responseStream) call.emit('error', statusOf(error));
-        else callback?.(statusOf(error));
-        return;
-      }
-      handler(call, callback);
-    };
+  /** Admits a stream, whose handler has each message checked by `callerOf(stream)`. @throws {RequestError} with the refusal. */
+  admitStream(stream: ServiceStream, path: string, peer: Peer, token: string | undefined): void {
+    const caller = this.#begin(path, peer, token);
+    if (caller !== undefined) noteCaller(stream, caller);
   }
 
   /** Checks what can be checked before the request is read. */
@@ -157,6 +114,10 @@ export class CallGuard {
     }
     return admitted;
   }
+}
+
+function throwStatus(error: unknown): never {
+  throw statusOf(error);
 }
 
 /** A JSON replacer that hashes keys and omits empty fields. */

@@ -15,7 +15,7 @@ import {
 } from '@flotilla/scheduler';
 import { describeOperator, describeStep, type OperatorRecord, SchedulerError } from '@flotilla/scheduler-client';
 import { listRegions } from './region-listing.ts';
-import { required, schedulerCalls, undecodedService } from './scheduler-call.ts';
+import { required, schedulerCalls } from './scheduler-call.ts';
 
 /** Options of `createOperatorService`. */
 export interface OperatorServiceOptions {
@@ -33,21 +33,20 @@ export function createOperatorService({ core, context }: OperatorServiceOptions)
   const infoOf = (record: OperatorRecord | undefined) =>
     record === undefined ? undefined : operatorInfo(record, context.nowMs());
   return {
-    definition: undecodedService(Operators),
-    implementation: {
-      orderOperator: unary(Operators.orderOperator, async ({ regionId, order }) => {
+    methods: [
+      unary(Operators.orderOperator, async ({ regionId, order }) => {
         return { operator: infoOf(await core.orderOperator(regionId, readOrder(required(order, 'order')))) };
       }),
-      findOperator: unary(Operators.findOperator, async ({ operatorId }) => {
+      unary(Operators.findOperator, async ({ operatorId }) => {
         return { operator: infoOf(core.getOperatorById(operatorId)) };
       }),
-      cancelOperator: unary(Operators.cancelOperator, async ({ operatorId }) => {
+      unary(Operators.cancelOperator, async ({ operatorId }) => {
         return { operator: infoOf(core.cancelOperator(operatorId)) };
       }),
-      listOperators: unary(Operators.listOperators, async () => {
+      unary(Operators.listOperators, async () => {
         return { operators: core.listOperators().map((record) => operatorInfo(record, context.nowMs())) };
       }),
-      listRegions: unary(Operators.listRegions, async (request) => {
+      unary(Operators.listRegions, async (request) => {
         const { regions, cursor, hasMore } = listRegions(core, request, context.nowMs());
         return {
           cursor,
@@ -55,17 +54,17 @@ export function createOperatorService({ core, context }: OperatorServiceOptions)
           regions: regions.map((view) => regionInfo(view, infoOf(core.getOperator(view.region.id)))),
         };
       }),
-      changeStoreState: unary(Operators.changeStoreState, async ({ change, storeId }) => {
+      unary(Operators.changeStoreState, async ({ change, storeId }) => {
         return { store: await changeStoreState(core, idOf(storeId, 'store_id'), change) };
       }),
-      listStores: unary(Operators.listStores, async () => {
+      unary(Operators.listStores, async () => {
         const view = core.placement.view();
         const loads = summarizeLoad(view);
         return {
           stores: core.getAllStores().map((each) => storeInfo(each, view, core.control, loads.get(each.store.id))),
         };
       }),
-    },
+    ],
   };
 }
 

@@ -1,9 +1,8 @@
 import { type Codec, type MethodDefinition, schedulerpb } from '@flotilla/protocol';
 import { RequestError } from '@flotilla/rpc';
-import { type CallContext, type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
+import { type CallContext, serveUnary, type UnaryServiceMethod } from '@flotilla/rpc/server';
 import type { SchedulerCore } from '@flotilla/scheduler';
 import { leaderTrailers, NotLeadingError, SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
-import type { handleUnaryCall } from '@grpc/grpc-js';
 
 /** Every request to the scheduler names the cluster that it is meant for. */
 export interface SchedulerRequest {
@@ -19,7 +18,7 @@ export interface SchedulerAnswer {
 export type ServeSchedulerCall = <Request extends SchedulerRequest, Response extends SchedulerAnswer>(
   method: MethodDefinition<Request, Response> & { readonly response: Codec<Response> },
   handle: (request: Request) => Promise<Partial<Response>>,
-) => handleUnaryCall<Buffer, Response>;
+) => UnaryServiceMethod;
 
 /**
  * Serves the methods of `core`: refuses requests that are meant for another cluster, and tells of an expected failure in
@@ -43,12 +42,6 @@ export function schedulerCalls(
         return codec.create({ header: failureHeader(core.clusterId, error) } as Parameters<typeof codec.create>[0]);
       }
     });
-}
-
-/** The definition of a service whose handlers decode their requests themselves. */
-export function undecodedService(methods: object): GrpcService['definition'] {
-  const entries = Object.entries(methods) as [string, MethodDefinition<unknown, unknown>][];
-  return Object.fromEntries(entries.map(([name, method]) => [name, undecoded(method)]));
 }
 
 /**

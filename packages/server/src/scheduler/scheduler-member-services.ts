@@ -1,24 +1,24 @@
-import { asBuffer, flotillapb, type MethodDefinition, type raft_serverpb, schedulerpb } from '@flotilla/protocol';
+import { asBuffer, type CodedMethod, flotillapb, type raft_serverpb, schedulerpb } from '@flotilla/protocol';
 import { fromWireMessage, type Message } from '@flotilla/raft';
-import { type CallStatus, grpcStatus, RequestError } from '@flotilla/rpc';
+import { RequestError } from '@flotilla/rpc';
 import {
-  answerOf,
   type CallContext,
   decodeRequest,
-  failureFor,
   type GrpcService,
   type RequestStream,
+  type ServiceMethod,
+  type StreamServiceMethod,
   serveClientStream,
+  serveMessages,
   serveUnary,
-  unaryHandlerOf,
+  type UnaryServiceMethod,
 } from '@flotilla/rpc/server';
 import { createSystemTimers, Deadline, isDialable, systemClock, untilAborted } from '@flotilla/runtime';
 import type { Ancestry, SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
 import { leaderTrailers, memberAddress, SchedulerError } from '@flotilla/scheduler-client';
-import type { ServerDuplexStream, ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
 import type { Observable } from 'rxjs';
 import { createOperatorService } from './operator-service.ts';
-import { schedulerCalls, undecodedService } from './scheduler-call.ts';
+import { schedulerCalls } from './scheduler-call.ts';
 import { createSchedulerService } from './scheduler-service.ts';
 import { createSchedulingService } from './scheduling-service.ts';
 
@@ -76,32 +76,20 @@ export function createMemberServices(options: MemberServicesOptions): GrpcServic
   const named = (core: SchedulerCore) => ({ core, context, onStranger, member: { name: '', clientUrls: [] } });
   const leadership = { cores, known, whenLeaderChanged: () => member()?.whenLeaderChanged() };
   return [
-    servedByLeader(
-      Scheduler,
-      { ...leadership, create: (core) => createSchedulerService(named(core)) },
-      {
-        getMembers: serveMembers(options, known),
-      },
-    ),
+    servedByLeader(Scheduler, { ...leadership, create: (core) => createSchedulerService(named(core)) }, [
+      serveMembers(options, known),
+    ]),
     servedByLeader(Operators, { ...leadership, create: (core) => createOperatorService({ core, context }) }),
     servedByLeader(Scheduling, { ...leadership, create: (core) => createSchedulingService({ core, context }) }),
-    servedByLeader(
-      Members,
-      { ...leadership, create: (core) => createMembersService(core, member, context) },
-      {
-        deliver: serveClientStream(Members.deliver, context, async (requests) =>
-          takeDelivery(await joinPieces(requests), options),
-        ),
-        deliverWhole: serveUnary(Members.deliverWhole, context, async ({ data }) =>
-          takeDelivery(asBuffer(data), options),
-        ),
-        introduce: serveUnary(Members.introduce, context, async (card) => {
-          const own = options.introduce?.(card);
-          if (own === undefined) throw new RequestError('unavailable', 'this process is starting');
-          return own;
-        }),
-      },
-    ),
+    servedByLeader(Members, { ...leadership, create: (core) => createMembersService(core, member, context) }, [
+      serveClientStream(Members.deliver, context, async (stream) => takeDelivery(await joinPieces(stream), options)),
+      serveUnary(Members.deliverWhole, context, async ({ data }) => takeDelivery(asBuffer(data), options)),
+      serveUnary(Members.introduce, context, async (card) => {
+        const own = options.introduce?.(card);
+        if (own === undefined) throw new RequestError('unavailable', 'this process is starting');
+        return own;
+      }),
+    ]),
   ];
 }
 
@@ -112,48 +100,42 @@ interface LeaderOptions {
   readonly create: (core: SchedulerCore) => GrpcService;
 }
 
-type Handler = (call: unknown, callback?: unknown) => void;
-
 /** A service that is made anew for each scheduler that leads here; `own` methods are served always. */
 function servedByLeader(
   methods: object,
   { cores, create, known, whenLeaderChanged }: LeaderOptions,
-  own: GrpcService['implementation'] = {},
+  own: readonly ServiceMethod[] = [],
 ): GrpcService {
   let current: GrpcService | undefined;
+  let serving = new Map<string, ServiceMethod>();
   const follow = (core?: SchedulerCore): void => {
     const former = current;
     current = core === undefined ? undefined : create(core);
+    serving = new Map(current?.methods.map((served) => [served.method.path, served]));
     // Streams end, and their clients open new ones where the leader is.
     former?.drain?.();
   };
   cores.subscribe({ next: follow, error: () => follow(), complete: () => follow() });
-  const entries = Object.entries(methods) as [string, MethodDefinition<unknown, unknown>][];
-  const served = entries.map(([name, method]) => {
-    const leader = () => leaderHintOf(known());
-    if (!method.requestStream && !method.responseStream) {
-      const refuse = async (): Promise<never> => Promise.reject(refusalOf(await leader()));
-      const serving = () => answerOf(current?.implementation[name]) ?? refuse;
-      const handler = unaryHandlerOf(
-        (bytes, call) => whenLeaderChanged()?.then(() => serving()(bytes, call)) ?? serving()(bytes, call),
+  const refuse = async (): Promise<never> => Promise.reject(refusalOf(await leaderHintOf(known())));
+  const afterChange = <Result>(serve: () => Promise<Result>): Promise<Result> =>
+    whenLeaderChanged()?.then(serve) ?? serve();
+  const forward = (method: CodedMethod<unknown, unknown>): ServiceMethod => {
+    const { path, requestStream, responseStream } = method;
+    if (requestStream || responseStream) {
+      return serveMessages(method, (stream) =>
+        afterChange(() => (serving.get(path) as StreamServiceMethod | undefined)?.serve(stream) ?? refuse()),
       );
-      return [name, handler];
     }
-    const refuse = refuseBy(method, leader);
-    const serving = () => (current?.implementation[name] ?? refuse) as Handler;
-    const handler: Handler = (call, callback) => {
-      const change = whenLeaderChanged();
-      if (change === undefined) return serving()(call, callback);
-      const stream = call as ServerDuplexStream<Buffer, unknown>;
-      // Without a listener, the error of a call whose caller is gone would end the process.
-      stream.on('error', () => {});
-      void change.then(() => stream.cancelled || serving()(call, callback));
+    return {
+      type: 'unary',
+      method,
+      answer: (bytes, call) =>
+        afterChange(() => (serving.get(path) as UnaryServiceMethod | undefined)?.answer(bytes, call) ?? refuse()),
     };
-    return [name, handler];
-  });
+  };
+  const isForLeader = ({ path }: CodedMethod<unknown, unknown>) => !own.some(({ method }) => method.path === path);
   return {
-    definition: undecodedService(methods),
-    implementation: { ...Object.fromEntries(served), ...own },
+    methods: [...Object.values(methods).filter(isForLeader).map(forward), ...own],
     drain: () => current?.drain?.(),
   };
 }
@@ -168,30 +150,12 @@ async function leaderHintOf(known: Promise<KnownMembers | undefined>): Promise<s
   return list?.leader && memberAddress(list.leader);
 }
 
-/** Ends the streams of a method with the address of the leading member, if it is known. */
-function refuseBy(
-  { requestStream, responseStream }: MethodDefinition<unknown, unknown>,
-  leader: () => Promise<string | undefined>,
-): (
-  call: ServerUnaryCall<Buffer, unknown> | ServerDuplexStream<Buffer, unknown>,
-  callback: sendUnaryData<unknown>,
-) => void {
-  return (call, callback) => {
-    void leader().then((address) => {
-      const refusal = failureFor(call, refusalOf(address));
-      if (!responseStream) callback(refusal);
-      else if (!call.cancelled) call.emit('error', refusal);
-    });
-    if (requestStream) (call as ServerDuplexStream<Buffer, unknown>).on('error', () => {});
-  };
-}
-
-function refusalOf(address: string | undefined): CallStatus {
+function refusalOf(address: string | undefined): RequestError {
   const details =
     address === undefined
       ? 'no member of the scheduler leads at this moment'
       : `this is not the leading member of the scheduler, which is at ${address}`;
-  return { code: grpcStatus.UNAVAILABLE, details, trailers: leaderTrailers(address) };
+  return new RequestError('unavailable', details, { trailers: leaderTrailers(address) });
 }
 
 function serveMembers({ context, foundingNodes }: MemberServicesOptions, ask: () => Promise<KnownMembers | undefined>) {
@@ -227,12 +191,11 @@ function createMembersService(
     return found;
   };
   return {
-    definition: undecodedService(Members),
-    implementation: {
-      listMembers: unary(Members.listMembers, async () => {
+    methods: [
+      unary(Members.listMembers, async () => {
         return { members: leading().describeMembers() };
       }),
-      addMember: unary(Members.addMember, async ({ address, ifNeeded, memberId, name }) => {
+      unary(Members.addMember, async ({ address, ifNeeded, memberId, name }) => {
         if (!isDialable(address)) {
           throw new SchedulerError('invalidArgument', `address: ${JSON.stringify(address)} is not host:port`);
         }
@@ -243,15 +206,15 @@ function createMembersService(
         const invitation = await leading().addMember(name, address, ifNeeded);
         return invitation === undefined ? {} : { memberId: invitation.memberId, members: invitation.members };
       }),
-      removeMember: unary(Members.removeMember, async ({ memberId }) => {
+      unary(Members.removeMember, async ({ memberId }) => {
         await leading().removeMember(memberId);
         return {};
       }),
-    },
+    ],
   };
 }
 
-async function joinPieces(requests: RequestStream): Promise<Buffer> {
+async function joinPieces({ requests }: RequestStream): Promise<Buffer> {
   const pieces: Uint8Array[] = [];
   let bytes = 0;
   for await (const request of requests) {

@@ -3,7 +3,7 @@ import { type CallContext, type GrpcService, serveUnary } from '@flotilla/rpc/se
 import type { RegionView, SchedulerCore } from '@flotilla/scheduler';
 import { describeOperator, SchedulerError, withConfirmedVersion } from '@flotilla/scheduler-client';
 import { senderOf } from '../access/sender.ts';
-import { required, type ServeSchedulerCall, schedulerCalls, undecodedService } from './scheduler-call.ts';
+import { required, type ServeSchedulerCall, schedulerCalls } from './scheduler-call.ts';
 import { SchedulerStreams } from './scheduler-streams.ts';
 
 /** Options of `createSchedulerService`. */
@@ -30,9 +30,8 @@ export function createSchedulerService(options: SchedulerServiceOptions): GrpcSe
     if (path === schedulerpb.Scheduler.storeHeartbeat.path) options.onStranger?.(clusterId);
   });
   return {
-    definition: undecodedService(schedulerpb.Scheduler),
-    implementation: {
-      getMembers: serveUnary(schedulerpb.Scheduler.getMembers, context, async () => {
+    methods: [
+      serveUnary(schedulerpb.Scheduler.getMembers, context, async () => {
         const { name, clientUrls } = options.member;
         const member = schedulerpb.Member.create({ name, memberId: 1, clientUrls });
         const header = { clusterId: core.clusterId, error: undefined };
@@ -46,12 +45,12 @@ export function createSchedulerService(options: SchedulerServiceOptions): GrpcSe
       ...identityCalls(core, unary),
       ...regionCalls(core, unary),
       ...settingCalls(core, unary),
-      tso: streams.tso,
-      allocTimestamps: serveUnary(schedulerpb.Scheduler.allocTimestamps, context, (request) =>
+      streams.tso(),
+      serveUnary(schedulerpb.Scheduler.allocTimestamps, context, (request) =>
         streams.answerTso(request, senderOf(request)),
       ),
-      regionHeartbeat: streams.regionHeartbeat,
-    },
+      streams.regionHeartbeat(),
+    ],
     drain: () => streams.drain(),
   };
 }
@@ -59,26 +58,26 @@ export function createSchedulerService(options: SchedulerServiceOptions): GrpcSe
 /** The calls for bootstrap, ids and stores. */
 function identityCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
   const { Scheduler } = schedulerpb;
-  return {
-    bootstrap: unary(Scheduler.bootstrap, async ({ store, region }) => {
+  return [
+    unary(Scheduler.bootstrap, async ({ store, region }) => {
       const outcome = await core.bootstrap(required(store, 'store'), region);
       if (outcome === 'bootstrapped') return {};
       throw new SchedulerError('alreadyBootstrapped', 'the cluster is bootstrapped already');
     }),
-    isBootstrapped: unary(Scheduler.isBootstrapped, async () => {
+    unary(Scheduler.isBootstrapped, async () => {
       return { bootstrapped: core.isBootstrapped };
     }),
-    allocID: unary(Scheduler.allocID, async ({ storeAddress }) => ({ id: await core.allocateId(storeAddress) })),
-    roster: unary(Scheduler.roster, (request) => core.roster(request)),
-    getStore: unary(Scheduler.getStore, async ({ storeId }) => {
+    unary(Scheduler.allocID, async ({ storeAddress }) => ({ id: await core.allocateId(storeAddress) })),
+    unary(Scheduler.roster, (request) => core.roster(request)),
+    unary(Scheduler.getStore, async ({ storeId }) => {
       const view = core.getStore(storeId);
       return { store: view?.store, stats: view?.stats };
     }),
-    putStore: unary(Scheduler.putStore, async ({ store }) => {
+    unary(Scheduler.putStore, async ({ store }) => {
       await core.putStore(required(store, 'store'));
       return {};
     }),
-    getAllStores: unary(Scheduler.getAllStores, async (request) => {
+    unary(Scheduler.getAllStores, async (request) => {
       const stores = core.getAllStores().map(({ stats, store }) => withConfirmedVersion(store, stats));
       return {
         stores: request.excludeTombstoneStores
@@ -86,73 +85,73 @@ function identityCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
           : stores,
       };
     }),
-    storeHeartbeat: unary(Scheduler.storeHeartbeat, async ({ stats }) => {
+    unary(Scheduler.storeHeartbeat, async ({ stats }) => {
       core.storeHeartbeat(required(stats, 'stats'));
       return {};
     }),
-  };
+  ];
 }
 
 /** The calls for regions, splits and operators. */
 function regionCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
   const { Scheduler } = schedulerpb;
-  return {
-    getRegion: unary(Scheduler.getRegion, async ({ regionKey }) => {
+  return [
+    unary(Scheduler.getRegion, async ({ regionKey }) => {
       return toAnswer(core.getRegion(regionKey));
     }),
-    getPrevRegion: unary(Scheduler.getPrevRegion, async ({ regionKey }) => {
+    unary(Scheduler.getPrevRegion, async ({ regionKey }) => {
       return toAnswer(core.getPreviousRegion(regionKey));
     }),
-    getRegionByID: unary(Scheduler.getRegionByID, async ({ regionId }) => {
+    unary(Scheduler.getRegionByID, async ({ regionId }) => {
       return toAnswer(core.getRegionById(regionId));
     }),
-    scanRegions: unary(Scheduler.scanRegions, async ({ startKey, endKey, limit }) => {
+    unary(Scheduler.scanRegions, async ({ startKey, endKey, limit }) => {
       const most = limit > 0 ? Math.min(limit, maxScannedRegions) : maxScannedRegions;
       const views = core.scanRegions(startKey, endKey, most);
       const noPeer = { id: 0, storeId: 0, role: 0 } as const;
       return { regions: views.map((view) => view.region), leaders: views.map((view) => view.leader ?? noPeer) };
     }),
-    askSplit: unary(Scheduler.askSplit, ({ region, splitCount }) => {
+    unary(Scheduler.askSplit, ({ region, splitCount }) => {
       return core.askSplit(required(region, 'region'), splitCount === 0 ? 1 : splitCount);
     }),
-    reportSplit: unary(Scheduler.reportSplit, async ({ left, right, regions }) => {
+    unary(Scheduler.reportSplit, async ({ left, right, regions }) => {
       core.reportSplit(regions.length > 0 ? regions : [required(left, 'left'), required(right, 'right')]);
       return {};
     }),
-    scatterRegion: unary(Scheduler.scatterRegion, async ({ regionId }) => {
+    unary(Scheduler.scatterRegion, async ({ regionId }) => {
       await core.scatterRegion(regionId);
       return {};
     }),
-    getOperator: unary(Scheduler.getOperator, async ({ regionId }) => {
+    unary(Scheduler.getOperator, async ({ regionId }) => {
       const record = core.getOperator(regionId);
       if (record === undefined) throw new SchedulerError('regionNotFound', `region ${regionId} has had no operator`);
       const desc = Buffer.from(describeOperator(record.operator));
       return { regionId, desc, status: record.status, kind: Buffer.from(record.operator.kind) };
     }),
-  };
+  ];
 }
 
 /** The calls for cluster-wide settings. */
 function settingCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
   const { Scheduler } = schedulerpb;
-  return {
-    getClusterConfig: unary(Scheduler.getClusterConfig, async () => {
+  return [
+    unary(Scheduler.getClusterConfig, async () => {
       return { cluster: core.getClusterConfig() };
     }),
-    putClusterConfig: unary(Scheduler.putClusterConfig, async ({ cluster }) => {
+    unary(Scheduler.putClusterConfig, async ({ cluster }) => {
       await core.putClusterConfig(required(cluster, 'cluster'));
       return {};
     }),
-    getGCSafePoint: unary(Scheduler.getGCSafePoint, async () => {
+    unary(Scheduler.getGCSafePoint, async () => {
       return { safePoint: core.getGcSafePoint(), leadHistory: core.timestamps.leadHistory };
     }),
-    updateGCSafePoint: unary(Scheduler.updateGCSafePoint, async ({ safePoint }) => {
+    unary(Scheduler.updateGCSafePoint, async ({ safePoint }) => {
       // A safe point never goes back, and one in the future would fail every transaction.
       if (safePoint > physicalPartOf(timestampIn(await core.timestamps.allocate())))
         throw new SchedulerError('invalidArgument', `safe_point: ${safePoint} lies beyond the cluster's time`);
       return { newSafePoint: await core.updateGcSafePoint(safePoint) };
     }),
-  };
+  ];
 }
 
 function toAnswer(view: RegionView | undefined): Partial<schedulerpb.GetRegionResponse> {

@@ -1,19 +1,24 @@
-import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
-import { isInternal, statusOf } from '@flotilla/rpc';
-import { type CallContext, decodeRequest, failureFor } from '@flotilla/rpc/server';
+import { schedulerpb } from '@flotilla/protocol';
+import {
+  type CallContext,
+  decodeRequest,
+  type ServiceMethod,
+  type ServiceStream,
+  serveStream,
+} from '@flotilla/rpc/server';
 import type { SchedulerCore } from '@flotilla/scheduler';
-import type { handleBidiStreamingCall, ServerDuplexStream } from '@grpc/grpc-js';
 import { callerOf } from '../access/caller.ts';
 import type { Sender } from '../access/sender.ts';
 import { failureHeader, refuseOtherCluster } from './scheduler-call.ts';
 
-type Duplex<Response> = ServerDuplexStream<Buffer, Response>;
+const { regionHeartbeat, tso } = schedulerpb.Scheduler;
 
 /** The scheduler's two endless calls: timestamps, and the heartbeats of one store's regions. */
 export class SchedulerStreams {
   readonly #core: SchedulerCore;
   readonly #context: CallContext;
-  readonly #open = new Set<Duplex<never>>();
+  /** What ends each open stream. */
+  readonly #open = new Set<() => void>();
 
   constructor(core: SchedulerCore, context: CallContext) {
     this.#core = core;
@@ -21,90 +26,58 @@ export class SchedulerStreams {
   }
 
   /** Answers each request with its timestamps, in order; takes the next once the answer before is on its way. */
-  readonly tso: handleBidiStreamingCall<Buffer, schedulerpb.TsoResponse> = (call) => {
-    void this.#serve<schedulerpb.TsoRequest, schedulerpb.TsoResponse>(
-      schedulerpb.Scheduler.tso,
-      call,
-      async (request) => this.answerTso(request, callerOf(call)),
+  tso(): ServiceMethod {
+    return serveStream(tso, this.#context, (stream) =>
+      this.#exchange(stream, (bytes) => this.answerTso(decodeRequest(tso.requestDeserialize, bytes), callerOf(stream))),
     );
-  };
+  }
 
   /**
    * Answers each heartbeat, with an error in the header when it was refused. Orders for regions that the sender leads go
    * out as they are made; one that cannot is in the answer to the region's next heartbeat.
    */
-  readonly regionHeartbeat: handleBidiStreamingCall<Buffer, schedulerpb.RegionHeartbeatResponse> = (call) => {
-    let storeId = 0;
-    const orders = this.#core.orders.subscribe((order) => {
-      if (order.targetPeer?.storeId === storeId && isWritable(call)) call.write(order);
-    });
-    this.#serve<schedulerpb.RegionHeartbeatRequest, schedulerpb.RegionHeartbeatResponse>(
-      schedulerpb.Scheduler.regionHeartbeat,
-      call,
-      async (request) => {
+  regionHeartbeat(): ServiceMethod {
+    return serveStream(regionHeartbeat, this.#context, async (stream) => {
+      let storeId = 0;
+      const orders = this.#core.orders.subscribe((order) => {
+        if (order.targetPeer?.storeId === storeId) void stream.send(order);
+      });
+      await this.#exchange(stream, async (bytes) => {
+        const request = decodeRequest(regionHeartbeat.requestDeserialize, bytes);
         storeId = request.leader?.storeId ?? storeId;
         return this.#answerHeartbeat(request);
-      },
-    ).finally(() => orders.unsubscribe());
-  };
+      }).finally(() => orders.unsubscribe());
+    });
+  }
 
   /** Ends every stream, so that the server can shut down; clients open new ones elsewhere. */
   drain(): void {
-    for (const call of this.#open) call.end();
-  }
-
-  #serve<Request, Response>(
-    method: MethodDefinition<Request, Response>,
-    call: Duplex<Response>,
-    handle: (request: Request) => Promise<Response>,
-  ): Promise<void> {
-    const { nowMs, observe } = this.#context;
-    const startMs = nowMs();
-    this.#open.add(call as Duplex<never>);
-    // Without a listener, the error of a call whose caller is gone would end the process; its end is seen below.
-    call.on('error', () => {});
-    return this.#exchange(method, call, handle)
-      .then(
-        () => {
-          observe(method.path, 0, nowMs() - startMs);
-          call.end();
-        },
-        (error: unknown) => {
-          const status = statusOf(error);
-          observe(method.path, status.code, nowMs() - startMs);
-          if (!call.cancelled) {
-            if (isInternal(status)) {
-              this.#context.logger.error('a stream failed', { path: method.path, error });
-            }
-            call.emit('error', failureFor(call, status));
-          }
-        },
-      )
-      .finally(() => this.#open.delete(call as Duplex<never>));
+    for (const end of this.#open) end();
   }
 
   /**
    * Hands requests to `handle` one at a time, in order, and reads on once the answer has been taken: a client that does not read the
-   * answers is not read from either. Not an iteration, as that would destroy the call before its status is sent.
+   * answers is not read from either. A caller that goes away has ended its stream in the usual manner.
    */
-  #exchange<Request, Response>(
-    method: MethodDefinition<Request, Response>,
-    call: Duplex<Response>,
-    handle: (request: Request) => Promise<Response>,
+  async #exchange<Response>(
+    stream: ServiceStream<Response>,
+    handle: (request: Buffer) => Promise<Response>,
   ): Promise<void> {
-    const answer = async (bytes: Buffer): Promise<void> => {
-      const response = await handle(decodeRequest(method.requestDeserialize, bytes));
-      if (isWritable(call) && !call.write(response)) await writable(call);
+    const { promise: drained, resolve: end } = Promise.withResolvers<void>();
+    const answerAll = async (): Promise<void> => {
+      for await (const bytes of stream.requests) {
+        if (!this.#open.has(end)) return;
+        await stream.send(await handle(bytes));
+      }
     };
-    return new Promise((resolve, reject) => {
-      call.on('data', (bytes: Buffer) => {
-        call.pause();
-        answer(bytes).then(() => call.resume(), reject);
-      });
-      call.on('end', resolve);
-      call.on('close', resolve);
-      call.on('cancelled', resolve);
-    });
+    this.#open.add(end);
+    try {
+      await Promise.race([answerAll(), drained]);
+    } catch (error) {
+      if (!stream.signal.aborted) throw error;
+    } finally {
+      this.#open.delete(end);
+    }
   }
 
   async answerTso(request: schedulerpb.TsoRequest, sender: Sender | undefined): Promise<schedulerpb.TsoResponse> {
@@ -131,23 +104,4 @@ export class SchedulerStreams {
       return schedulerpb.RegionHeartbeatResponse.create({ header: failureHeader(clusterId, error), regionId });
     }
   }
-}
-
-function isWritable(call: Duplex<never> | Duplex<unknown>): boolean {
-  return !call.cancelled && !call.writableEnded && !call.destroyed;
-}
-
-/** Resolves when the stream takes more, or will never again. */
-function writable(call: Duplex<never> | Duplex<unknown>): Promise<void> {
-  return new Promise((resolve) => {
-    const done = (): void => {
-      call.off('drain', done);
-      call.off('close', done);
-      call.off('cancelled', done);
-      resolve();
-    };
-    call.on('drain', done);
-    call.on('close', done);
-    call.on('cancelled', done);
-  });
 }

@@ -13,7 +13,7 @@ import {
   settingTable,
 } from '@flotilla/scheduler';
 import { SchedulerError } from '@flotilla/scheduler-client';
-import { schedulerCalls, undecodedService } from './scheduler-call.ts';
+import { schedulerCalls } from './scheduler-call.ts';
 
 /** Options of the scheduling service. */
 export interface SchedulingServiceOptions {
@@ -26,29 +26,28 @@ export function createSchedulingService({ core, context }: SchedulingServiceOpti
   const unary = schedulerCalls(core, context);
   const { Scheduling } = flotillapb;
   return {
-    definition: undecodedService(Scheduling),
-    implementation: {
-      inherit: unary(Scheduling.inherit, async ({ formerClusterIds, timestampMs }) => {
+    methods: [
+      unary(Scheduling.inherit, async ({ formerClusterIds, timestampMs }) => {
         // A timestamp has 46 bits for its milliseconds.
         if (timestampMs >= 2 ** 45)
           throw new SchedulerError('invalidArgument', `timestamp_ms: ${timestampMs} is no time`);
         await core.inherit(timestampMs, { formerClusterIds, givenUpClusterIds: [] });
         return {};
       }),
-      listSchedulers: unary(Scheduling.listSchedulers, async () => {
+      unary(Scheduling.listSchedulers, async () => {
         const states = core.placement.coordinator.schedulers();
         return { schedulers: states.map((state) => schedulerInfo(state, context.nowMs())) };
       }),
-      changeScheduler: unary(Scheduling.changeScheduler, async (request) => {
+      unary(Scheduling.changeScheduler, async (request) => {
         await changeScheduler(core, request);
         return {};
       }),
-      explain: unary(Scheduling.explain, async ({ regionId, scheduler }) => {
+      unary(Scheduling.explain, async ({ regionId, scheduler }) => {
         return regionId > 0
           ? explainRegion(core, regionId, context.nowMs())
           : explainScheduler(core, scheduler, context.nowMs());
       }),
-      listSettings: unary(Scheduling.listSettings, async () => {
+      unary(Scheduling.listSettings, async () => {
         const { settings } = core.control;
         return {
           settings: settingTable.map(({ name, default: initial, description }) => {
@@ -56,7 +55,7 @@ export function createSchedulingService({ core, context }: SchedulingServiceOpti
           }),
         };
       }),
-      changeSettings: unary(Scheduling.changeSettings, async (request) => {
+      unary(Scheduling.changeSettings, async (request) => {
         const changes = Object.fromEntries(request.settings.map(({ key, value }) => [key, parseSetting(key, value)]));
         if (!request.isDryRun) {
           await core.control.changeSettings(changes);
@@ -65,7 +64,7 @@ export function createSchedulingService({ core, context }: SchedulingServiceOpti
         const { plans, hasMore } = core.control.previewSettings(changes);
         return { moves: plans.map(describePlan), hasMore };
       }),
-      changeStore: unary(Scheduling.changeStore, async (request) => {
+      unary(Scheduling.changeStore, async (request) => {
         const { storeId, labels, leaderWeight, regionWeight, namespace } = request;
         await core.control.changeStore(storeId, {
           labels: Object.fromEntries(labels.map(({ key, value }) => [key, value])),
@@ -75,7 +74,7 @@ export function createSchedulingService({ core, context }: SchedulingServiceOpti
         });
         return {};
       }),
-    },
+    ],
   };
 }
 

@@ -1,6 +1,6 @@
 import { errorpb, flotillapb, type metapb } from '@flotilla/protocol';
 import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
-import { type CallObserver, type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
+import { type CallObserver, type GrpcService, serveUnary } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
 import { admissionControllerOf } from '../admission/admission-controller.ts';
@@ -47,17 +47,11 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
     observe: observe ?? (() => {}),
   };
   return {
-    definition: {
-      storeLoad: undecoded(flotillapb.Admin.storeLoad),
-      storeStatus: undecoded(status),
-      regionHash: undecoded(hash),
-      storeHistory: undecoded(storeHistory),
-    },
-    implementation: {
-      storeLoad: serveUnary(flotillapb.Admin.storeLoad, context, async (request) =>
+    methods: [
+      serveUnary(flotillapb.Admin.storeLoad, context, async (request) =>
         storeLoad(admissionControllerOf(options.store)?.ledger, request),
       ),
-      storeStatus: serveUnary(status, context, async () => ({
+      serveUnary(status, context, async () => ({
         ...storeStatus(options),
         links: linksOf(runtime),
         lockWait: options.transactions?.lockDiagnostics.longestWait(),
@@ -65,12 +59,12 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
         ...options.backups?.(),
         isStopping: options.isStopping?.() ?? false,
       })),
-      regionHash: serveUnary(hash, context, (request) => regionHash(options.store, request)),
-      storeHistory: serveUnary(storeHistory, context, async (request) => ({
+      serveUnary(hash, context, (request) => regionHash(options.store, request)),
+      serveUnary(storeHistory, context, async (request) => ({
         ...history(request),
         ...troublesOf(options.store, runtime, options.transactions),
       })),
-    },
+    ],
   };
 }
 

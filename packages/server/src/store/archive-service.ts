@@ -1,5 +1,5 @@
 import { flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
+import { type GrpcService, serveUnary } from '@flotilla/rpc/server';
 import { callContextOf, type TinyKvServiceOptions } from './tinykv-service.ts';
 
 type Handler<Request> = (request: Request) => Promise<flotillapb.ArchiveResponse>;
@@ -20,9 +20,6 @@ export function createArchiveService(options: TinyKvServiceOptions, handlers: Ar
   ][];
   const methods = all.filter(([name]) => handlers[name] !== undefined);
   return {
-    definition: Object.fromEntries(methods.map(([name, method]) => [name, undecoded(method)])),
-    implementation: Object.fromEntries(
-      methods.map(([name, method]) => [name, serveUnary(method, context, (request) => handlers[name](request))]),
-    ),
+    methods: methods.map(([name, method]) => serveUnary(method, context, (request) => handlers[name](request))),
   };
 }

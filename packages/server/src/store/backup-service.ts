@@ -1,5 +1,5 @@
 import { flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
+import { type GrpcService, serveUnary } from '@flotilla/rpc/server';
 import { createBackupCalls } from './backup-calls.ts';
 import { callContextOf, type TinyKvServiceOptions } from './tinykv-service.ts';
 
@@ -7,14 +7,10 @@ import { callContextOf, type TinyKvServiceOptions } from './tinykv-service.ts';
 export function createBackupService(options: TinyKvServiceOptions): GrpcService {
   const context = callContextOf(options);
   const calls = createBackupCalls(options.store, options.runtime);
-  const served = Object.entries(flotillapb.Backups).map(([name, method]) => {
-    const known = method as MethodDefinition<unknown, unknown>;
-    return { name, method: known, handler: (request: unknown) => calls.call(known.path, request) as Promise<unknown> };
-  });
+  const methods = Object.values(flotillapb.Backups) as MethodDefinition<unknown, unknown>[];
   return {
-    definition: Object.fromEntries(served.map(({ method, name }) => [name, undecoded(method)])),
-    implementation: Object.fromEntries(
-      served.map(({ handler, method, name }) => [name, serveUnary(method, context, handler)]),
+    methods: methods.map((method) =>
+      serveUnary(method, context, (request) => calls.call(method.path, request) as Promise<unknown>),
     ),
     drain: () => calls.close(),
   };

@@ -1,12 +1,12 @@
 import { flotillapb } from '@flotilla/protocol';
-import { RequestError, statusOf } from '@flotilla/rpc';
-import { checkCluster, type GrpcService, headersOf, undecoded } from '@flotilla/rpc/server';
-import type { ServerDuplexStream } from '@grpc/grpc-js';
+import { RequestError } from '@flotilla/rpc';
+import { checkNamedCluster, type GrpcService, type ServiceStream, serveMessages } from '@flotilla/rpc/server';
+import { whenAborted } from '@flotilla/runtime';
 import { callerOf } from '../access/caller.ts';
 import { ServedCommands, servedCommandsPartsOf } from './served-commands.ts';
 import type { TinyKvServiceOptions } from './tinykv-service.ts';
 
-type Call = ServerDuplexStream<Buffer, flotillapb.CommandAnswerBatch>;
+type Call = ServiceStream<flotillapb.CommandAnswerBatch>;
 
 /**
  * The service `flotillapb.Commands` of one store: raw calls and those of machines, many at a time over one stream. For clients that do
@@ -15,44 +15,57 @@ type Call = ServerDuplexStream<Buffer, flotillapb.CommandAnswerBatch>;
 export function createCommandService(options: TinyKvServiceOptions): GrpcService {
   const { store } = options;
   const parts = servedCommandsPartsOf(options);
-  const method = flotillapb.Commands.run;
   const streams = new Set<ServedCommands>();
   let isDraining = false;
-  const serve = (call: Call): void => {
+  const serve = async (call: Call): Promise<void> => {
+    checkNamedCluster(call.namedCluster, store.clusterId);
+    // Of all statuses, this one tells the caller that nothing was begun.
+    if (isDraining) throw new RequestError('failedPrecondition', 'the store is shutting down');
+    const outcome = Promise.withResolvers<void>();
+    let pause: PromiseWithResolvers<void> | undefined;
+    let isFull = false;
+    const resume = (): void => {
+      pause?.resolve();
+      pause = undefined;
+    };
+    const drained = (): void => {
+      isFull = false;
+      stream.drained();
+    };
     const answers = {
-      address: call.getPeer(),
-      write: (batch: flotillapb.CommandAnswerBatch) => call.write(batch),
-      isPaused: () => call.isPaused(),
-      pause: () => void call.pause(),
-      resume: () => void call.resume(),
-      end: () => void call.end(),
-      fail: (status: object) => void call.emit('error', status),
+      address: call.address,
+      write(batch: flotillapb.CommandAnswerBatch): boolean {
+        const room = call.send(batch);
+        if (call.isFull && !isFull) void room.then(drained);
+        isFull ||= call.isFull;
+        return !isFull;
+      },
+      isPaused: () => pause !== undefined,
+      pause() {
+        pause ??= Promise.withResolvers();
+      },
+      resume,
+      end: () => outcome.resolve(),
+      fail: (error: unknown) => outcome.reject(error),
     };
     const stream = new ServedCommands(answers, parts, callerOf(call), () => streams.delete(stream));
+    const read = async (): Promise<void> => {
+      for await (const bytes of call.requests) {
+        stream.take(bytes);
+        while (pause !== undefined) await pause.promise;
+      }
+      stream.ended();
+    };
     streams.add(stream);
-    call.on('data', (bytes: Buffer) => stream.take(bytes));
-    call.on('end', () => stream.ended());
-    call.on('drain', () => stream.drained());
-    call.on('cancelled', () => stream.closed());
-    call.on('close', () => stream.closed());
+    whenAborted(call.signal, () => outcome.resolve());
+    read().catch(outcome.reject);
+    await outcome.promise.finally(() => {
+      stream.closed();
+      resume();
+    });
   };
   return {
-    definition: { run: undecoded(method) },
-    implementation: {
-      run: (call: Call) => {
-        // Without a listener, an error of a stream whose sender has gone would end the process.
-        call.on('error', () => {});
-        try {
-          checkCluster(headersOf(call), store.clusterId);
-          // Of all statuses, this one tells the caller that nothing was begun.
-          if (isDraining) throw new RequestError('failedPrecondition', 'the store is shutting down');
-        } catch (error) {
-          call.emit('error', statusOf(error));
-          return;
-        }
-        serve(call);
-      },
-    },
+    methods: [serveMessages(flotillapb.Commands.run, serve)],
     drain() {
       isDraining = true;
       for (const stream of streams) stream.drain();

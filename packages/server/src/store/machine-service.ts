@@ -1,5 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
-import { type GrpcService, undecoded } from '@flotilla/rpc/server';
+import type { GrpcService } from '@flotilla/rpc/server';
 import { createMachineCalls } from './machine-calls.ts';
 import { ServedFollows } from './served-follows.ts';
 import { ServedStreams } from './served-streams.ts';
@@ -15,16 +15,11 @@ export function createMachineService(options: TinyKvServiceOptions): GrpcService
   const follows = new ServedFollows(calls, context, options.runtime.timers);
   const single = serveStoreCalls({ call: Machines.call }, options);
   return {
-    definition: {
-      ...single.definition,
-      subscribe: undecoded(Machines.subscribe),
-      follow: undecoded(Machines.follow),
-    },
-    implementation: {
-      ...single.implementation,
-      subscribe: streams.serve(Machines.subscribe, (request) => calls.subscribe(request)),
-      follow: follows.serve,
-    },
+    methods: [
+      ...single.methods,
+      streams.serve(Machines.subscribe, (request) => calls.subscribe(request)),
+      follows.serve(),
+    ],
     drain: () => {
       streams.drain();
       follows.drain();

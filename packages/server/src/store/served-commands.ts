@@ -1,5 +1,5 @@
 import { asBuffer, commandMethods, flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { type CallStatus, isInternal, maxAnswerBytes, RequestError, statusOf } from '@flotilla/rpc';
+import { isInternal, maxAnswerBytes, RequestError, statusOf } from '@flotilla/rpc';
 import { AnswerBudget, type CallObserver, decodeRequest } from '@flotilla/rpc/server';
 import {
   type ClientInfo,
@@ -98,7 +98,7 @@ export interface AnswerStream {
   /** Ends the stream cleanly. */
   end(): void;
   /** Ends the stream with an error caused by the sender's input. */
-  fail(status: CallStatus): void;
+  fail(error: unknown): void;
 }
 
 /** A command from its beginning to its answer. */
@@ -197,7 +197,7 @@ export class ServedCommands {
   }
 
   #fail(error: unknown): void {
-    if (!this.#hasEnded) this.#stream.fail(statusOf(error));
+    if (!this.#hasEnded) this.#stream.fail(error);
     this.closed();
   }
 

@@ -1,13 +1,19 @@
 import { flotillapb } from '@flotilla/protocol';
 import { isInternal, RequestError, statusOf } from '@flotilla/rpc';
-import { type CallContext, checkCluster, decodeRequest, headersOf } from '@flotilla/rpc/server';
+import {
+  type CallContext,
+  checkNamedCluster,
+  decodeRequest,
+  type ServiceMethod,
+  type ServiceStream,
+  serveMessages,
+} from '@flotilla/rpc/server';
 import type { Timers } from '@flotilla/runtime';
-import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { type Caller, callerOf } from '../access/caller.ts';
 import type { MachineCalls } from './machine-calls.ts';
 import { type LocalStream, openAdmitted } from './served-streams.ts';
 
-type Call = ServerDuplexStream<Buffer, flotillapb.FollowedBatch>;
+type Call = ServiceStream<flotillapb.FollowedBatch>;
 
 /** Pieces gathered in one turn leave as messages of about this size. */
 const batchBytes = 1024 * 1024;
@@ -30,26 +36,30 @@ export class ServedFollows {
     this.#timers = timers;
   }
 
-  readonly serve = (call: Call): void => {
-    // Without a listener, the error of a stream whose reader has gone would end the process.
-    call.on('error', () => {});
-    try {
-      const { clusterId } = this.#context;
-      if (clusterId !== undefined) checkCluster(headersOf(call), clusterId);
-      if (this.#isDraining) throw new RequestError('unavailable', 'the store is shutting down');
-    } catch (error) {
-      call.emit('error', statusOf(error));
-      return;
-    }
-    const stream = new FollowStream(call, this.#calls, this.#context, this.#timers, () => this.#open.delete(stream));
-    this.#open.add(stream);
-  };
+  serve(): ServiceMethod {
+    return serveMessages(flotillapb.Machines.follow, async (call) => {
+      checkNamedCluster(call.namedCluster, this.#context.clusterId);
+      if (this.#isDraining) throw shuttingDown();
+      const stream = new FollowStream(call, this.#calls, this.#context, this.#timers);
+      this.#open.add(stream);
+      try {
+        for await (const bytes of call.requests) stream.take(bytes);
+      } finally {
+        this.#open.delete(stream);
+        stream.close();
+      }
+    });
+  }
 
   /** Cuts every subscription off, so that the server can shut down. */
   drain(): void {
     this.#isDraining = true;
     for (const stream of [...this.#open]) stream.cutOff();
   }
+}
+
+function shuttingDown(): RequestError {
+  return new RequestError('unavailable', 'the store is shutting down');
 }
 
 /** A subscription, and how many pieces its reader has asked for. */
@@ -67,54 +77,35 @@ class FollowStream {
   readonly #calls: MachineCalls;
   readonly #context: CallContext;
   readonly #timers: Timers;
-  readonly #onEnd: () => void;
   readonly #followed = new Map<number, Followed>();
   #queue: flotillapb.Followed[] = [];
   #isFlushDue = false;
   #isBlocked = false;
   #hasEnded = false;
 
-  constructor(call: Call, calls: MachineCalls, context: CallContext, timers: Timers, onEnd: () => void) {
+  constructor(call: Call, calls: MachineCalls, context: CallContext, timers: Timers) {
     this.#call = call;
     this.#caller = callerOf(call);
     this.#calls = calls;
     this.#context = context;
     this.#timers = timers;
-    this.#onEnd = onEnd;
-    call.on('data', (bytes: Buffer) => this.#take(bytes));
-    call.on('end', () => {
-      this.#close();
-      call.end();
-    });
-    call.on('drain', () => {
-      this.#isBlocked = false;
-      this.#flush();
-      for (const followed of this.#followed.values()) void this.#send(followed);
-    });
-    for (const event of ['cancelled', 'close'] as const) call.on(event, () => this.#close());
   }
 
   /** Cuts off all subscriptions; they may continue at another replica. */
   cutOff(): void {
-    if (this.#hasEnded) return;
-    this.#close();
-    this.#call.emit('error', statusOf(new RequestError('unavailable', 'the store is shutting down')));
+    this.close();
+    this.#call.fail(shuttingDown());
   }
 
-  #take(bytes: Buffer): void {
-    if (this.#hasEnded) return;
-    try {
-      const { maxRequestBytes } = this.#context;
-      for (const follow of decodeRequest(flotillapb.FollowBatch.decode, bytes).follows) {
-        const size = follow.subscribe?.payload.length ?? 0;
-        if (size > maxRequestBytes) {
-          throw new RequestError('invalidArgument', `request: ${size} bytes, the limit is ${maxRequestBytes}`);
-        }
-        this.#follow(follow);
+  /** @throws {RequestError} for a request that ends the stream. */
+  take(bytes: Buffer): void {
+    const { maxRequestBytes } = this.#context;
+    for (const follow of decodeRequest(flotillapb.FollowBatch.decode, bytes).follows) {
+      const size = follow.subscribe?.payload.length ?? 0;
+      if (size > maxRequestBytes) {
+        throw new RequestError('invalidArgument', `request: ${size} bytes, the limit is ${maxRequestBytes}`);
       }
-    } catch (error) {
-      this.#close();
-      this.#call.emit('error', statusOf(error));
+      this.#follow(follow);
     }
   }
 
@@ -197,18 +188,27 @@ class FollowStream {
     for (const [position, { piece }] of waiting.entries()) {
       bytes += (piece?.payload.length ?? 0) + 32;
       if (bytes < batchBytes && position < waiting.length - 1) continue;
-      if (!this.#call.write({ followed: waiting.slice(first, position + 1) })) this.#isBlocked = true;
+      const room = this.#call.send({ followed: waiting.slice(first, position + 1) });
+      if (this.#call.isFull && !this.#isBlocked) void this.#blockUntil(room);
       first = position + 1;
       bytes = 0;
     }
   }
 
-  #close(): void {
+  async #blockUntil(room: Promise<void>): Promise<void> {
+    this.#isBlocked = true;
+    await room;
+    this.#isBlocked = false;
+    this.#flush();
+    for (const followed of this.#followed.values()) void this.#send(followed);
+  }
+
+  /** Ends all subscriptions. */
+  close(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     const all = [...this.#followed.values()];
     this.#followed.clear();
     for (const { stream } of all) stream.close();
-    this.#onEnd();
   }
 }

@@ -1,4 +1,4 @@
-import { flotillapb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
+import { type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
 import {
   type CallContext,
@@ -7,7 +7,6 @@ import {
   serveClientStream,
   serveUnary,
   serveUnimplemented,
-  undecoded,
 } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
@@ -17,7 +16,7 @@ import { senderOf } from '../access/sender.ts';
 import { openAdmissionController } from '../admission/admission-controller.ts';
 import { callInTurn } from '../admission/admitted-calls.ts';
 import type { ServerConfig } from '../config.ts';
-import { createPeerService } from '../transport/peer-service.ts';
+import { SnapshotService } from '../transport/snapshot-service.ts';
 import { storeHandlers } from './store-handlers.ts';
 
 /** The dependencies of a store's services. */
@@ -44,30 +43,19 @@ export function callContextOf({ store, config, runtime, observe = () => {} }: Ti
 const noTransactions = 'transactions are not offered by this server; use the raw calls';
 const noCoprocessor = 'the coprocessor is not offered by this server';
 
-/** The services `tinykvpb.TinyKv` and `flotillapb.RaftBatches` of one store, which drain together. */
+/** The service `tinykvpb.TinyKv` of one store. Raft messages do not come here, but by `createRaftProtocol`. */
 export function createTinyKvService(options: TinyKvServiceOptions): GrpcService {
   const { store, config, runtime } = options;
-  const { coprocessor, raft, snapshot, ...single } = tinykvpb.TinyKv;
-  const { raftBatch } = flotillapb.RaftBatches;
+  const { coprocessor, raft: _, snapshot, ...single } = tinykvpb.TinyKv;
   const context = callContextOf(options);
-  const peers = createPeerService(store, runtime.timers, config);
-  const { definition, implementation } = serveStoreCalls(single, options);
+  const snapshots = new SnapshotService(store, runtime.timers, config.snapshotIdleTimeoutMs);
   return {
-    definition: {
-      ...definition,
-      coprocessor: undecoded(coprocessor),
-      raft: undecoded(raft),
-      raftBatch: undecoded(raftBatch),
-      snapshot: undecoded(snapshot),
-    },
-    implementation: {
-      ...implementation,
-      coprocessor: serveUnimplemented(coprocessor, context, noCoprocessor),
-      raft: serveClientStream(raft, context, (requests) => peers.receiveMessages(requests)),
-      raftBatch: serveClientStream(raftBatch, context, (requests) => peers.receiveBatches(requests)),
-      snapshot: serveClientStream(snapshot, context, (requests) => peers.receiveSnapshot(requests)),
-    },
-    drain: () => peers.drain(),
+    methods: [
+      ...serveStoreCalls(single, options).methods,
+      serveUnimplemented(coprocessor, context, noCoprocessor),
+      serveClientStream(snapshot, context, (stream) => snapshots.receive(stream)),
+    ],
+    drain: () => snapshots.drain(),
   };
 }
 
@@ -76,7 +64,7 @@ export function serveStoreCalls(service: object, options: TinyKvServiceOptions):
   const context = callContextOf(options);
   const handlers = storeHandlers(options.store, options.config, options.transactions);
   const admission = openAdmissionController(options.store, options.runtime);
-  const methods = Object.entries(service) as [string, MethodDefinition<never, unknown>][];
+  const methods = Object.values(service) as MethodDefinition<never, unknown>[];
   const serve = (method: MethodDefinition<never, unknown>) => {
     const handle = handlers.get(method.path);
     return handle === undefined
@@ -91,8 +79,5 @@ export function serveStoreCalls(service: object, options: TinyKvServiceOptions):
           return callInTurn(tenant, method.path, request, handle, caller);
         });
   };
-  return {
-    definition: Object.fromEntries(methods.map(([name, method]) => [name, undecoded(method)])),
-    implementation: Object.fromEntries(methods.map(([name, method]) => [name, serve(method)])),
-  };
+  return { methods: methods.map(serve) };
 }

@@ -1,5 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
-import { type GrpcService, undecoded } from '@flotilla/rpc/server';
+import type { GrpcService } from '@flotilla/rpc/server';
 import { readFeed } from './feed-calls.ts';
 import { ServedStreams } from './served-streams.ts';
 import { callContextOf, serveStoreCalls, type TinyKvServiceOptions } from './tinykv-service.ts';
@@ -15,11 +15,7 @@ export function createTransactionService(options: TinyKvServiceOptions): GrpcSer
   const { Feeds } = flotillapb;
   const streams = new ServedStreams(callContextOf(options));
   return {
-    definition: { ...single.definition, readFeed: undecoded(Feeds.readFeed) },
-    implementation: {
-      ...single.implementation,
-      readFeed: streams.serve(Feeds.readFeed, (request) => readFeed(transactions, config, request)),
-    },
+    methods: [...single.methods, streams.serve(Feeds.readFeed, (request) => readFeed(transactions, config, request))],
     drain: () => streams.drain(),
   };
 }

@@ -5,7 +5,7 @@ import { createFramedProtocol, decodeRequest, type FramedProtocol } from '@floti
 import type { Runtime } from '@flotilla/runtime';
 import { onRetired } from '@flotilla/security';
 import type { ServerConfig } from '../config.ts';
-import { isForAnother } from './peer-service.ts';
+import { isForAnother } from './snapshot-service.ts';
 
 /** The options of `createRaftProtocol`. */
 export interface RaftProtocolOptions {
@@ -38,7 +38,6 @@ export function createRaftProtocol({ config, runtime, store }: RaftProtocolOptio
     maxMessageBytes: config.maxMessageBytes,
     runtime,
     accept: (socket) => {
-      // Releases up to 0.6 ignore this frame.
       onRetired(socket, () => socket.write(textFrame('retired')));
       return (payload) => {
         const { messages } = decodeRequest(flotillapb.RaftMessageBatch.decode, payload);

@@ -156,7 +156,7 @@ export class TransportStream {
     };
     try {
       this.#connection = connectToPeer(address, this.#options);
-      link = await this.#connection.batches(flotillapb.RaftBatches.raftBatch, raftOpening, events);
+      link = await this.#connection.oneWayBatches(flotillapb.RaftMessageBatch, raftOpening, events);
       return link;
     } catch (error) {
       runtime.logger.debug('a store could not be reached', { toStoreId: storeId, address, error });

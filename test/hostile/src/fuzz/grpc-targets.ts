@@ -1,7 +1,14 @@
 import { deepStrictEqual, equal } from 'node:assert';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { GrpcClient, Keepalive, type OpenStream } from '@flotilla/rpc';
-import { GrpcSession, refuseUnknown, serveBoundMethod, serveByHandler } from '@flotilla/rpc/server';
+import {
+  GrpcSession,
+  refuseUnknown,
+  type ServiceStream,
+  serveBoundMethod,
+  serveMessages,
+  serveStreamMethod,
+} from '@flotilla/rpc/server';
 import { silentLogger } from '@flotilla/runtime';
 import { grpcHeaders, hpackFields, http2Frame, http2Opening } from '../http2-bytes.ts';
 import { framesOf, pick, ScriptedPeer, type Step, scriptOf, stepsOf } from './frame-script.ts';
@@ -95,14 +102,8 @@ export const grpcServer: Target = {
       else if (handled === undefined)
         serveBoundMethod(own, stream, { isPaced: path === '/paced', answer }, maxMessageBytes);
       else {
-        const definition = { path, ...codecs, ...handled } as never;
-        serveByHandler(own, stream, {
-          definition,
-          handler: handled.handler,
-          maxMessageBytes,
-          from: '',
-          nowMs: () => 0,
-        });
+        const method = { path, response: { encode: same }, ...handled } as never;
+        void serveStreamMethod(own, stream, serveMessages(method, handled.serve), maxMessageBytes, () => {});
       }
     });
     peer.socket.push(http2Opening());
@@ -118,25 +119,33 @@ export const grpcServer: Target = {
 interface Handled {
   readonly requestStream: boolean;
   readonly responseStream: boolean;
-  // biome-ignore lint/suspicious/noExplicitAny: the four kinds of calls of grpc-js.
-  readonly handler: (call: any, callback?: any) => void;
+  serve(stream: ServiceStream<Buffer>): Promise<void>;
 }
 
 const handlers: Readonly<Record<string, Handled>> = {
   '/join': {
     requestStream: true,
     responseStream: false,
-    handler: (call, callback) => call.resume().on('end', () => callback(null, Buffer.alloc(70_000))),
+    async serve({ requests, send }) {
+      await Array.fromAsync(requests);
+      await send(Buffer.alloc(70_000));
+    },
   },
   '/spell': {
     requestStream: false,
     responseStream: true,
-    handler(call) {
-      for (let count = 0; count < 20; count += 1) call.write(Buffer.alloc(9_000));
-      call.end();
+    async serve({ requests, send }) {
+      await Array.fromAsync(requests);
+      for (let count = 0; count < 20; count += 1) void send(Buffer.alloc(9_000));
     },
   },
-  '/each': { requestStream: true, responseStream: true, handler: (call) => call.pipe(call) },
+  '/each': {
+    requestStream: true,
+    responseStream: true,
+    async serve({ requests, send }) {
+      for await (const request of requests) await send(request);
+    },
+  },
 };
 
 /** The client, whose server answers by the script. Each call has to end exactly once, and a stream that was cancelled hears nothing. */

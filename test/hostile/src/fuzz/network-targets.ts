@@ -88,11 +88,7 @@ export const http2: Target = {
     const socket = memorySocket();
     const timers = { after: () => ({ cancel: () => {} }), defer: queueMicrotask };
     const errors: Error[] = [];
-    const serve = (opened: Socket) =>
-      new rpc.Http2Connection(opened, { timers, onStream: echo, onError: (error) => errors.push(error) });
-    // A port with a program's own HTTP/2 server looks at the first request before it serves the connection.
-    if (input.length % 4 === 0) new rpc.Http2Openings(timers).open(socket, serve);
-    else serve(socket);
+    new rpc.Http2Connection(socket, { timers, onStream: echo, onError: (error) => errors.push(error) });
     const half = input.length >> 1;
     for (const chunk of [http2Opening(), input.subarray(0, half), input.subarray(half)]) {
       if (chunk.length > 0) socket.push(chunk);

@@ -1,6 +1,5 @@
 import { createProgramLogger } from 'flotilla/program';
 import { createSystemRuntime } from 'flotilla/runtime';
-import { routeGrpcLogs } from 'flotilla/server';
 import { defaultStorageNodeConfig, startStorageNode } from 'flotilla/storage-node';
 import { FlotillaStore } from '../flotilla-store.ts';
 import { fill, runLoad } from '../load.ts';
@@ -13,7 +12,6 @@ import { serveRequests } from '../serve-requests.ts';
 const [dataDir = '', listen = '', regions] = process.argv.slice(2);
 const options = { logLevel: 'warn', logFormat: 'json' } as const;
 const logger = createProgramLogger(options, { isTerminal: false, showsColour: false });
-routeGrpcLogs(logger);
 const runtime = createSystemRuntime({ logger });
 const config = {
   ...defaultStorageNodeConfig,

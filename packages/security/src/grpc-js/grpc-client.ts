@@ -1,23 +1,13 @@
-import type { Socket } from 'node:net';
 import { untilAborted } from '@flotilla/runtime';
-import { type CallOptions, type ChannelCredentials, Client, type ClientOptions, status } from '@grpc/grpc-js';
+import { type ChannelCredentials, Client, type ClientOptions, status } from '@grpc/grpc-js';
 
 /**
- * A client of grpc-js whose `close` also stops the connection that is being made. The client must not share its subchannels. `onConnected`
- * hears of each TCP connection, before its handshakes.
+ * A client of grpc-js whose `close` also stops the connection that is being made. The client must not share its subchannels.
  */
-export function createGrpcClient(
-  address: string,
-  credentials: ChannelCredentials,
-  options: ClientOptions,
-  onConnected?: (socket: Socket) => void,
-): Client {
+export function createGrpcClient(address: string, credentials: ChannelCredentials, options: ClientOptions): Client {
   // The state of a channel does not tell this: a closed channel may leave `SHUTDOWN` again.
   const closing = new AbortController();
-  const halting = withConnectors(credentials, (connector) => {
-    if (onConnected !== undefined) reportSockets(connector, onConnected);
-    haltOnceClosed(connector, closing.signal);
-  });
+  const halting = withConnectors(credentials, (connector) => haltOnceClosed(connector, closing.signal));
   const client = new Client(address, halting, options);
   // A subclass would load grpc-js with this module.
   const close = client.close.bind(client);
@@ -32,11 +22,11 @@ export function createGrpcClient(
  * Makes an empty call as a ping, since grpc-js sends those of HTTP/2 only by its own timer. Resolves with whether the server has answered,
  * be it that it has no such method.
  */
-export function pingOverGrpc(client: Client, path: string, limits: CallOptions = {}): Promise<boolean> {
+export function pingOverGrpc(client: Client, path: string): Promise<boolean> {
   const same = (bytes: Buffer): Buffer => bytes;
   // A client that is closed throws.
   return new Promise<boolean>((resolve) => {
-    client.makeUnaryRequest(path, same, same, Buffer.alloc(0), limits, (error) =>
+    client.makeUnaryRequest(path, same, same, Buffer.alloc(0), (error) =>
       resolve(error === null || error.code === status.UNIMPLEMENTED),
     );
   }).catch(() => false);
@@ -74,12 +64,4 @@ function haltOnceClosed(connector: Connector, closed: AbortSignal): void {
   };
   // grpc-js destroys the socket when this rejects.
   connector.connect = (socket) => untilAborted(connect(socket), closed);
-}
-
-function reportSockets(connector: Connector, onConnected: (socket: Socket) => void): void {
-  const connect = connector.connect.bind(connector);
-  connector.connect = (socket) => {
-    onConnected(socket);
-    return connect(socket);
-  };
 }

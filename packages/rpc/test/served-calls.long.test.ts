@@ -12,7 +12,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
 import { echo, servers } from './echo-service.ts';
 
-// A program's handlers have to behave on our server as they do on that of grpc-js, so each case runs on both.
+// To a client of grpc-js our server has to behave as the server of grpc-js does, so each case runs on both.
 
 function clientOf(address: string, options: ClientOptions = {}): Client {
   const client = new Client(address, credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1, ...options });
@@ -35,7 +35,6 @@ function ask(client: Client, request: string | Buffer, metadata = new Metadata()
         told['text'] = text;
       },
     );
-    call.on('metadata', (headers) => Object.assign(told, { early: headers.get('early') }));
     call.on('status', ({ code, details, metadata }) =>
       resolve({ ...told, code, details, trailers: metadata.getMap() }),
     );
@@ -47,23 +46,9 @@ describe.each(servers)('on the server of %s', (_name, serve) => {
     const client = clientOf((await serve()).address);
     const long = 'ü'.repeat(1_500_000);
     expect(await ask(client, long)).toMatchObject({ code: status.OK, text: long });
-    const notFound = { code: status.NOT_FOUND, details: 'kein Schlüssel: 100%', trailers: { why: 'gone' } };
-    expect(await ask(client, 'fail')).toMatchObject(notFound);
-    expect(await ask(client, 'error')).toMatchObject({ code: status.UNKNOWN, details: 'plain' });
-    expect(await ask(client, 'throw')).toMatchObject({ code: status.UNKNOWN });
-    expect(await ask(client, Buffer.of(0xff))).toMatchObject({ code: status.INTERNAL });
+    const refusal = { code: status.FAILED_PRECONDITION, details: 'kein Schlüssel: 100%', trailers: { why: 'gone' } };
+    expect(await ask(client, 'fail')).toMatchObject(refusal);
     expect(await ask(client, 'x'.repeat(5_000_000))).toMatchObject({ code: status.RESOURCE_EXHAUSTED });
-  });
-
-  test('a handler reads headers, and sends headers and trailers of any size', async () => {
-    const metadata = new Metadata();
-    metadata.add('tag', 'one');
-    metadata.add('raw-bin', Buffer.of(1, 255));
-    expect(await ask(clientOf((await serve()).address), 'headers', metadata)).toMatchObject({
-      text: '/test.Echo/Single one,01ff',
-      early: ['yes'],
-      trailers: { 'late-bin': Buffer.alloc(20_000, 7) },
-    });
   });
 
   test.each(['gzip', 'deflate'] as const)(
@@ -105,8 +90,8 @@ describe.each(servers)('on the server of %s', (_name, serve) => {
   });
 
   test.each([
-    ['abc', { code: status.OK, trailers: { letters: '3' } }],
-    ['fail', { code: status.NOT_FOUND, trailers: { why: 'gone' } }],
+    ['abc', { code: status.OK }],
+    ['fail', { code: status.FAILED_PRECONDITION, trailers: { why: 'gone' } }],
   ])('a stream of answers to %s ends behind all that was written', async (request, end) => {
     const { path, requestSerialize, responseDeserialize } = echo.spell;
     const call = clientOf((await serve()).address).makeServerStreamRequest(

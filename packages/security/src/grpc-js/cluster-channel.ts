@@ -1,4 +1,3 @@
-import type { Socket } from 'node:net';
 import { type Certificates, directRoute, type Route } from '@flotilla/runtime';
 import {
   type Client,
@@ -12,11 +11,10 @@ import { type Connecting, encrypt } from '../cluster-socket.ts';
 import { tokenHeader } from '../login-token.ts';
 import { askToRelay } from '../relay-request.ts';
 import { secureContextOf } from '../secure-context.ts';
-import { onRetired } from '../trust-watch.ts';
 import { type Connector, createGrpcClient, pingOverGrpc, withConnectors } from './grpc-client.ts';
 
-/** The gRPC channel options shared by clients, stores and schedulers. */
-export const clusterChannelOptions: ClientOptions = Object.freeze({
+/** The channel options for a node of a cluster. */
+const clusterChannelOptions: ClientOptions = Object.freeze({
   // `http_proxy` is the way to the internet; a cluster is reached directly.
   'grpc.enable_http_proxy': 0,
   // An address behind a name is looked up again this soon after a connection was lost, and not after gRPC's 30 s.
@@ -31,16 +29,9 @@ const pingPath = '/flotillapb.Link/Ping';
 
 /**
  * A gRPC client for one `host:port` of the cluster: encrypted, if this process has certificates, and then with its latest ones. It keeps the route
- * that the link has now, so its owner replaces it when that changes. `onConnected` hears of each TCP connection, before its handshakes.
- * `onRetirement` hears that a connection will be cut soon, because its server's certificate is no longer vouched for.
+ * that the link has now, so its owner replaces it when that changes.
  */
-export function openClient(
-  address: string,
-  connecting: Connecting,
-  own: ClientOptions = {},
-  onConnected?: (socket: Socket) => void,
-  onRetirement: () => void = () => {},
-): Client {
+export function openClient(address: string, connecting: Connecting, own: ClientOptions = {}): Client {
   const { certificates, links } = connecting;
   const route = links?.routeTo(address) ?? directRoute;
   const login = certificates?.place.login;
@@ -49,7 +40,7 @@ export function openClient(
       ? credentials.createInsecure()
       : credentials.createFromSecureContext(secureContextOf(certificates));
   const adapted = withConnectors(plain, (connector) => {
-    if (certificates !== undefined) encryptAsOthers(connector, address, certificates, onRetirement);
+    if (certificates !== undefined) encryptAsOthers(connector, address, certificates);
     leadOverRoute(connector, address, route, connecting, () => client);
   });
   const options = {
@@ -61,28 +52,13 @@ export function openClient(
     ],
     'grpc.default_authority': address,
   };
-  const client: Client = createGrpcClient(
-    route.type === 'relayed' ? route.via : address,
-    adapted,
-    options,
-    onConnected,
-  );
+  const client: Client = createGrpcClient(route.type === 'relayed' ? route.via : address, adapted, options);
   return client;
 }
 
 /** Has each connection encrypted as all others of the process are: with the latest certificates, and within the same limits. */
-function encryptAsOthers(
-  connector: Connector,
-  address: string,
-  certificates: Certificates,
-  onRetirement: () => void,
-): void {
-  connector.connect = async (plain) => {
-    const socket = await encrypt(plain, address, certificates, ['h2']);
-    // The connection to a relay is encrypted too.
-    for (const each of [plain, socket]) onRetired(each, onRetirement);
-    return { socket, secure: true };
-  };
+function encryptAsOthers(connector: Connector, address: string, certificates: Certificates): void {
+  connector.connect = async (plain) => ({ socket: await encrypt(plain, address, certificates, ['h2']), secure: true });
 }
 
 /** Has each connection relayed if the route says so, and tracked by its link. */
