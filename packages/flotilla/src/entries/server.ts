@@ -36,7 +36,6 @@ export {
   registerStoreMetrics,
   resolveServerConfig,
   resolveTransportConfig,
-  routeGrpcLogs,
   type ServedOnPort,
   type ServerConfig,
   ServerConfigError,
