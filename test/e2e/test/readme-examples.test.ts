@@ -42,6 +42,7 @@ const outputs: Readonly<Record<string, string>> = {
   'packages/flotilla/docs/indexes.md 2': '1 1\n',
   'packages/flotilla/docs/patches.md 1': '{ cents: 100 }\ncents 30\n2\n',
   'packages/flotilla/docs/queries.md 1': 'b\n2\n',
+  'packages/flotilla/docs/how-to/admin-list.md 1': '3-4 of 5: 5,4\n',
   'packages/flotilla/docs/how-to/atomic-counter.md 1': '30\n30\n',
   'packages/flotilla/docs/how-to/bulk-import-and-delete.md 1': '500\n2000\n',
   'packages/flotilla/docs/how-to/change-data-capture.md 1': "[ 'Bob' ]\n",
@@ -59,6 +60,7 @@ const outputs: Readonly<Record<string, string>> = {
   'packages/flotilla/docs/how-to/live-updates.md 1': 'ahoy\n',
   'packages/flotilla/docs/how-to/multi-tenancy.md 1': '1\n1 1\n1\n',
   'packages/flotilla/docs/how-to/pagination.md 1': 'mast,rats\nrust undefined\n',
+  'packages/flotilla/docs/how-to/related-records.md 1': 'a Ada rope,tar\nb Ada oar\n',
   'packages/flotilla/docs/how-to/retries-and-dead-letter-queue.md 1':
     'attempt 1 failed\nattempt 2 failed\nattempt 3 failed\nada@example.org the mail server is down\n',
   'packages/flotilla/docs/how-to/schema-migration.md 1': '2 1\n',
