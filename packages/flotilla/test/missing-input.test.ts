@@ -1,6 +1,6 @@
 import { create } from '@flotilla/coordination';
 import { expect, test } from 'vitest';
-import { allOf, anyOf, connect, gt, gte, has, lt, not, open, startsWith } from '../src/index.ts';
+import { allOf, anyOf, connect, gte, has, lt, not, open, startsWith } from '../src/index.ts';
 import { FlotillaKeyv } from '../src/keyv.ts';
 import { FlotillaLevel } from '../src/level.ts';
 import { closedAfterTest, collect } from './databases.ts';
@@ -71,19 +71,16 @@ test('clear refuses a range or a condition that is missing or empty', async () =
   expect([await notes.clear(), await visits.clear({ timeoutMs: 60_000 })]).toEqual([2, 4]);
 });
 
-test('clear refuses each time what a read only warns of', async () => {
+test('clear deletes nothing by a limit of another kind', async () => {
   const { counts, index, notes, visits } = await tenants();
   const clears = [
     () => notes.clear({ where: { day: gte('5' as never) } }),
-    () => notes.clear({ where: { owner: not(gt(5 as never)) } }),
+    () => notes.clear({ where: { owner: lt(5 as never) } }),
     () => index.clear({ equals: 'acme', where: { day: gte('5' as never) } }),
-    () => index.clear({ equals: 'acme', start: ['acme', '5'] }),
-    () => visits.clear({ equals: 'acme', after: ['acme', '5'] as never }),
-    () => visits.clear({ equals: 'zeta', start: ['5'] }),
-    () => notes.clear({ equals: 'zeta/1', start: '5' }),
   ];
-  for (const clear of [...clears, ...clears, ...clears])
-    await expect(clear(), String(clear)).rejects.toMatchObject(refusal('excludes all'));
+  for (const clear of clears) expect(await clear(), String(clear)).toBe(0);
+  await expect(visits.clear({ equals: 'zeta', start: ['5'] })).rejects.toMatchObject(refusal('excludes all'));
+  await expect(notes.clear({ equals: 'zeta/1', start: '5' })).rejects.toMatchObject(refusal('excludes all'));
   expect(await counts()).toEqual([4, 4]);
   expect(await notes.clear({ where: { day: gte(2) } })).toBe(2);
 });

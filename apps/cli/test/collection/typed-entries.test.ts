@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CommandBench } from '../run-command.ts';
 import { openMemoryTransactions } from '../transaction/memory-transactions.ts';
 
@@ -139,7 +139,7 @@ test('JSON has tuples and dates for jq, and an edit is loaded or refused, never 
   await run('events', ['load', '-'], { ...refused, ...edited({ key: typed.key }) });
   await run('events', ['load', '-'], {
     ...refused,
-    input: JSON.stringify({ ...typed, document: { $date: '2024-05-01 12:00Z' } }),
+    input: JSON.stringify({ ...typed, document: { $date: '2024-05-01 12:00' } }),
   });
   expect(bench.terminal.errors).toContain('a time with T and its zone');
   await run('events', ['load', '-'], edited({ ...typed, spelling: '{ "n": 1 }' }));
@@ -262,7 +262,7 @@ test('the empty key of a collection is taken back', async () => {
   await run('empty-text', ['load', '-', '--key', 'id'], { ...refused, input: 'id,n\n,1\n' });
 });
 
-test('times and whole numbers are compared as they are stored, without a warning', async () => {
+test('times and whole numbers are compared as they are stored', async () => {
   const bills = dated('timed');
   for (const on of ['at', 'iso', 'big']) await bills.createIndex(on, { on });
   for (const [n, iso] of [
@@ -272,7 +272,6 @@ test('times and whole numbers are compared as they are stored, without a warning
   ].entries()) {
     await bills.put([n], { at: new Date(iso), iso, big: BigInt(n) });
   }
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const count = async (line: string) => Number(await run('timed', ['count', ...line.split(' ')]));
   for (const path of ['at', 'iso']) {
     expect(await count(`--where ${path}<2024-06-01`)).toBe(1);
@@ -281,9 +280,7 @@ test('times and whole numbers are compared as they are stored, without a warning
     expect(await count(`--by ${path} --equals 2024-05-01T14:00+02:00`)).toBe(1);
   }
   expect([await count('--where big>1'), await count('--by big --gt 1')]).toEqual([1, 1]);
-  expect(warn).not.toHaveBeenCalled();
   expect(await count('--where at>5')).toBe(0);
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('stored as a Date'), expect.anything());
 });
 
 test('conditions and totals, by keys and by an index', async () => {

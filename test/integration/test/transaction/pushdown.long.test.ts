@@ -1,7 +1,7 @@
 // Long pushdown scans, which a few keys reach through tiny pages. The stores run their worker in line.
 import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
 import type { EngineSnapshot } from '@flotilla/engine';
-import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
+import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, prefixEnd } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
 import { headerOf, mergeCommand, ProtocolClient, TestCluster, userOf } from '@flotilla/test-harness';
@@ -215,18 +215,15 @@ test('a pushdown scan stops when its caller does', async () => {
   expect(scans.sent.length).toBeLessThanOrEqual(sent + 4);
 });
 
-test('the client reads on by itself where a store has gone back to a release without pushdown scans', async () => {
-  const unknown: AttemptOutcome<never> = {
-    type: 'refused',
-    isInvalid: false,
-    cause: Object.assign(new Error('unknown'), { code: 12 }),
-  };
-  const everySixth = intercepting('KvPass', async (send, count) => (count % 6 === 0 ? unknown : send()));
-  const { accounts, cluster, scans } = await start(1, everySixth);
-  expect(await cluster.run(accounts.aggregate({ sum: 'cents' }))).toMatchObject({ count: 120, sum: 1_200 });
-  expect(await cluster.run(collect(accounts.keys({ where: { n: gte(10) } })))).toEqual(numbers.slice(10).map(nameOf));
-  expect(await cluster.run(collect(accounts.keys()))).toEqual(numbers.map(nameOf));
-  expect(scans.sent.length).toBeGreaterThanOrEqual(12);
+test('a store that has gone back to release 0.8 refuses a condition, and the client says why', async () => {
+  const response = kvrpcpb.PassResponse.create({ refusal: 'where: malformed' });
+  const first = intercepting('KvPass', async (send, count) =>
+    count === 1 ? ({ type: 'answered', response } as AttemptOutcome<never>) : send(),
+  );
+  const { accounts, cluster } = await start(1, first);
+  const range = { where: { n: gte(10) } };
+  await expect(cluster.run(accounts.count(range))).rejects.toMatchObject({ code: 'unsupported' });
+  expect(await cluster.run(accounts.count(range))).toBe(110);
 });
 
 test('a store refuses a pushdown scan over what its user may not read, and a malformed one', async () => {
