@@ -8,14 +8,13 @@ import {
   schedulerpb,
   tinykvpb,
 } from '@flotilla/protocol';
-import { Connection } from '@flotilla/rpc';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { type NodeStatus, waitUntil } from '@flotilla/test-harness';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
-import { asBuffer } from '../src/from-checkout.ts';
+import { asBuffer, Connection } from '../src/from-checkout.ts';
 
 const raftOpening = Buffer.from('FLOTILLA-RAFT/1\n');
 const key = Buffer.from('k');

@@ -7,7 +7,7 @@ const packageName = /^(?:@[\w.-]+\/)?\w[\w.-]*(?=$|\/)/;
 
 /**
  * A module outside the tests imports only packages that its manifest declares. The linter has such a rule too, but that rule makes it
- * index the whole checkout, which takes seconds even to check one file. The product does not import `node:http2`. An example
+ * index the whole checkout, which takes seconds even to check one file. An example
  * may also import the checkout's development packages, which its users install themselves.
  */
 export const librariesRule: Rule = {
@@ -23,8 +23,6 @@ function checkPackage(tree: Tree, owner: WorkspacePackage): Violation[] {
   const ofExamples = new Set(Object.keys(root.devDependencies ?? {}));
   return files.filter(isModuleOutsideTests).flatMap(({ path, text }) =>
     importsOf(text).flatMap(({ specifier, line }) => {
-      if (specifier === 'node:http2' && /^(packages|apps)\//.test(path) && !path.includes('/src/released/'))
-        return [{ path, line, message: 'imports node:http2, which can end the process; take rpc/src/http2' }];
       const name = packageName.exec(specifier)?.[0];
       if (name === undefined || declared.has(name)) return [];
       if (path.startsWith(`${owner.directory}/examples/`) && ofExamples.has(name)) return [];

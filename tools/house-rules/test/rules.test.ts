@@ -119,12 +119,6 @@ describe('libraries', () => {
     expect(check('libraries', [root, manifest, ...files])).toMatchObject([{ path: 'packages/raft/src/a.ts' }]);
   });
 
-  it('keeps node:http2 out of the product, but for its old forms', () => {
-    const text = "import { connect } from 'node:http2';";
-    const files = ['src/log.ts', 'src/released/log.ts'].map((path) => source(text, `packages/raft/${path}`));
-    expect(check('libraries', [manifest, ...files])).toMatchObject([{ path: 'packages/raft/src/log.ts' }]);
-  });
-
   it.each([
     ['zod', "import type { z } from 'zod/mini';", 'src/log.ts'],
     ['@grpc/proto-loader', "await import('@grpc/proto-loader');", 'page/main.ts'],

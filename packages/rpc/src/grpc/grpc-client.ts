@@ -10,7 +10,7 @@ import {
   statusError,
 } from '../call-outcome.ts';
 import { endWhenGone } from '../http2/end-when-gone.ts';
-import { type HeaderFields, literals } from '../http2/hpack-writer.ts';
+import type { HeaderFields } from '../http2/hpack-writer.ts';
 import { type ClientStream, Http2Client } from '../http2/http2-client.ts';
 import { http2Error } from '../http2/http2-frame.ts';
 import { failureOf } from './answer-status.ts';
@@ -43,17 +43,14 @@ export interface GrpcCallOptions extends CallLimits {
   readonly headers?: HeaderFields | undefined;
 }
 
-const noFields = Buffer.alloc(0);
-
 /** Calls of gRPC over one connection, which is not made again. Source: gRPC's `PROTOCOL-HTTP2.md`. */
 export class GrpcClient {
   /** Resolves when the server has shown that it speaks HTTP/2, and rejects if the connection ends first. */
   readonly ready: Promise<void>;
   readonly #connection: Http2Client;
   readonly #options: GrpcClientOptions;
-  readonly #scheme: string;
-  /** The encoded headers, by the path of their method. */
-  readonly #blocks = new Map<string, Buffer>();
+  /** The headers that all calls share. */
+  readonly #headers: HeaderFields;
   readonly #retirements = new Set<() => void>();
   #lostBy: Error | undefined;
 
@@ -61,11 +58,17 @@ export class GrpcClient {
   constructor(socket: Socket, options: GrpcClientOptions) {
     const { keepalive, timers } = options;
     this.#options = options;
-    this.#scheme = 'encrypted' in socket ? 'https' : 'http';
-    let onReady!: () => void;
+    this.#headers = {
+      ':method': 'POST',
+      ':scheme': 'encrypted' in socket ? 'https' : 'http',
+      ':authority': options.authority,
+      'content-type': 'application/grpc',
+      te: 'trailers',
+      ...options.headers,
+    };
+    const ready = Promise.withResolvers<void>();
     const connection = new Http2Client(socket, {
-      timers,
-      onReady: () => onReady(),
+      onReady: ready.resolve,
       onGoAway: (code, reason) => {
         if (code !== http2Error.none)
           this.#lostBy ??= new Error(`the server has sent GOAWAY with code ${code}${reason && ` (${reason})`}`);
@@ -77,10 +80,8 @@ export class GrpcClient {
       },
     });
     this.#connection = connection;
-    this.ready = new Promise((resolve, reject) => {
-      onReady = resolve;
-      connection.whenClosed(() => reject(this.#lostBy ?? hungUp()));
-    });
+    this.ready = ready.promise;
+    connection.whenClosed(() => ready.reject(this.#lostBy ?? hungUp()));
     if (keepalive !== undefined) endWhenGone(connection, timers, keepalive.times, () => !connection.isIdle);
   }
 
@@ -107,20 +108,22 @@ export class GrpcClient {
     const { signal } = options;
     if (signal?.aborted === true) return Promise.resolve({ type: 'notSent', cause: signal.reason });
     if (!this.isOpen) return Promise.resolve({ type: 'notSent', cause: new Error('the connection has ended') });
-    let frame: Buffer;
-    try {
-      frame = frameOf(method.requestSerialize(request));
-    } catch (cause) {
-      return Promise.resolve({ type: 'notSent', cause });
-    }
     return new Promise((resolve) => {
       let answered: CallOutcome<Response> | undefined;
-      this.#begin(method, options, {
-        onMessage: (response) => {
-          answered ??= { type: 'answered', response };
-        },
-        onEnd: (failure) => resolve(failure ?? answered ?? { type: 'broken', cause: new Error('the answer is empty') }),
-      }).stream.finish(frame);
+      try {
+        const frame = frameOf(method.requestSerialize(request));
+        const { stream } = this.#begin(method, options, {
+          onMessage: (response) => {
+            answered ??= { type: 'answered', response };
+          },
+          onEnd: (failure) =>
+            resolve(failure ?? answered ?? { type: 'broken', cause: new Error('the answer is empty') }),
+        });
+        stream.write(frame);
+        stream.finish();
+      } catch (cause) {
+        resolve({ type: 'notSent', cause });
+      }
     });
   }
 
@@ -133,25 +136,12 @@ export class GrpcClient {
     options.signal?.throwIfAborted();
     if (!this.isOpen) throw new Error('the connection has ended');
     const { silence, stream } = this.#begin(method, options, events);
-    let isWaiting = false;
-    const onRetired = (): void => events.onRetired?.();
-    this.#retirements.add(onRetired);
-    stream.whenClosed(() => this.#retirements.delete(onRetired));
     return {
-      write(message) {
-        if (stream.write(frameOf(method.requestSerialize(message)))) return true;
-        if (isWaiting) return false;
-        isWaiting = true;
-        void stream.drained().then(() => {
-          isWaiting = false;
-          if (!stream.isClosed) events.onDrain?.();
-        });
-        return false;
-      },
+      write: (message) => stream.write(frameOf(method.requestSerialize(message))),
       end: () => stream.finish(),
       cancel() {
         silence();
-        stream.reset(http2Error.cancel);
+        stream.close();
       },
       pause: () => stream.pause(),
       resume: () => stream.resume(),
@@ -183,25 +173,19 @@ export class GrpcClient {
     { headers, signal, timeoutMs }: GrpcCallOptions,
     events: StreamEvents<Response>,
   ): { readonly stream: ClientStream; silence(): void } {
-    const own = headers === undefined ? noFields : literals(headers);
-    const limit = timeoutMs === undefined ? noFields : literals({ 'grpc-timeout': timeoutHeaderOf(timeoutMs) });
-    const stream = this.#connection.request(Buffer.concat([this.#blockOf(path), own, limit]));
     const { maxMessageBytes, timers } = this.#options;
     const messages = new FrameReader(maxMessageBytes);
     let isSilent = false;
     let givenUp: CallFailure | undefined;
     const giveUp = (failure: CallFailure): void => {
-      givenUp ??= stream.id === 0 ? { type: 'notSent', cause: failure.cause } : failure;
-      stream.reset(http2Error.cancel);
+      givenUp ??= stream.id === undefined ? { type: 'notSent', cause: failure.cause } : failure;
+      stream.close();
     };
     const onAbort = (): void => giveUp({ type: 'broken', cause: signal?.reason });
     const late = (): void =>
       giveUp({ type: 'broken', cause: statusError(grpcStatus.DEADLINE_EXCEEDED, `no answer in ${timeoutMs} ms`) });
-    const timer = timeoutMs === undefined ? undefined : timers.after(timeoutMs, late);
-    onceAborted(signal, onAbort);
-    stream.onData = (chunk) => {
-      // The text of a proxy's error page is no message.
-      if (stream.headers?.get(':status') !== '200') return;
+    const onRetired = (): void => events.onRetired?.();
+    const onData = (chunk: Buffer): void => {
       let responses: Response[];
       try {
         responses = messages.push(chunk).map((bytes) => responseDeserialize(asBuffer(bytes)));
@@ -211,25 +195,26 @@ export class GrpcClient {
       }
       for (const response of responses) if (!stream.isClosed) events.onMessage?.(response);
     };
-    stream.whenClosed(() => {
+    const onClose = (): void => {
       timer?.cancel();
       signal?.removeEventListener('abort', onAbort);
+      this.#retirements.delete(onRetired);
       if (!isSilent) events.onEnd(givenUp ?? failureOf(stream, messages.isWithinMessage, this.#lostBy));
+    };
+    const limit = timeoutMs === undefined ? undefined : { 'grpc-timeout': timeoutHeaderOf(timeoutMs) };
+    const request = { ':path': path, ...this.#headers, ...headers, ...limit };
+    const stream: ClientStream = this.#connection.request(request, {
+      onData,
+      onDrain: () => events.onDrain?.(),
+      onClose,
     });
+    const timer = timeoutMs === undefined ? undefined : timers.after(timeoutMs, late);
+    onceAborted(signal, onAbort);
+    if (events.onRetired !== undefined) this.#retirements.add(onRetired);
     const silence = (): void => {
       isSilent = true;
     };
     return { stream, silence };
-  }
-
-  #blockOf(path: string): Buffer {
-    const { authority, headers } = this.#options;
-    const request = { ':method': 'POST', ':scheme': this.#scheme, ':path': path, ':authority': authority };
-    const block =
-      this.#blocks.get(path) ??
-      literals({ ...request, 'content-type': 'application/grpc', te: 'trailers', ...headers });
-    this.#blocks.set(path, block);
-    return block;
   }
 }
 

@@ -1,7 +1,7 @@
 const pseudoHeaders = new Set([':method', ':scheme', ':path', ':authority']);
 const connectionHeaders = new Set(['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade']);
 
-/** A block of headers by their names; of a name that comes twice, the last value. A client reads an answer's headers into one too. */
+/** A block of headers by their names; of a name that comes twice, the last value. */
 export class RequestHeaders {
   /** All fields, in their order. */
   readonly fields: (readonly [name: string, value: string])[] = [];

@@ -46,7 +46,7 @@ export class LinkTraffic {
 
 /** Destroys connections, the latest first: a TLS session goes before the socket below it. */
 export function cutSockets(sockets: readonly LinkSocket[], text: string): void {
-  // With this code grpc-js ends the calls as unavailable, and not as an internal error.
+  // With this code a program's client of grpc-js ends the calls as unavailable, and not as an internal error.
   const reason = Object.assign(new Error(text), { code: 'ETIMEDOUT' });
   for (const socket of sockets.toReversed()) socket.destroy(reason);
 }

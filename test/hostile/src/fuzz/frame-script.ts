@@ -107,14 +107,11 @@ export class ScriptedPeer {
   /** Streams on which the connection has sent its end or a reset. */
   readonly #ended = new Set<number>();
   #written: Buffer = Buffer.alloc(0);
-  #skippedBytes: number;
   #window = 65_535;
   #knowsWindow = true;
   #stalled: (() => void)[] | undefined;
 
-  /** The first `skippedBytes` that the connection writes are no frames. */
-  constructor(skippedBytes: number) {
-    this.#skippedBytes = skippedBytes;
+  constructor() {
     const socket = new Duplex({
       read() {},
       write: (chunk, _encoding, done) => {
@@ -148,9 +145,7 @@ export class ScriptedPeer {
 
   /** Checks what was written since the last check. */
   check(): void {
-    const skipped = Math.min(this.#skippedBytes, this.#written.length);
-    this.#skippedBytes -= skipped;
-    let rest = this.#written.subarray(skipped);
+    let rest = this.#written;
     for (
       ;
       rest.length >= 9 && rest.length >= 9 + rest.readUIntBE(0, 3);

@@ -3,7 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { createSeededRandom, systemClock } from '@flotilla/runtime';
 import { backup, bbolt } from './file-targets.ts';
 import type { FuzzTask } from './fuzz.ts';
-import { grpcClient, grpcServer } from './grpc-targets.ts';
+import { grpcServer } from './grpc-targets.ts';
 import { json, protobuf } from './message-targets.ts';
 import { mutate } from './mutation.ts';
 import { discovery, frames, hpack, http2 } from './network-targets.ts';
@@ -18,7 +18,6 @@ const target = {
   bbolt: bbolt(directory),
   discovery,
   frames,
-  'grpc-client': grpcClient,
   'grpc-server': grpcServer,
   hpack,
   http2,

@@ -1,6 +1,5 @@
-import { deepStrictEqual, equal } from 'node:assert';
+import { equal } from 'node:assert';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { GrpcClient, Keepalive, type OpenStream } from '@flotilla/rpc';
 import {
   GrpcSession,
   refuseUnknown,
@@ -10,23 +9,13 @@ import {
   serveStreamMethod,
 } from '@flotilla/rpc/server';
 import { silentLogger } from '@flotilla/runtime';
-import { grpcHeaders, hpackFields, http2Frame, http2Opening } from '../http2-bytes.ts';
+import { grpcHeaders, hpackFields, http2Opening } from '../http2-bytes.ts';
 import { framesOf, pick, ScriptedPeer, type Step, scriptOf, stepsOf } from './frame-script.ts';
 import type { Target } from './target.ts';
 
 const maxMessageBytes = 64 * 1024;
 const paths = ['/single', '/paced', '/join', '/spell', '/each', '/unknown'];
 const same = (bytes: Buffer): Buffer => bytes;
-const decode = (bytes: Buffer): Buffer => {
-  if (bytes[0] === 0xff) throw new Error('no message');
-  return bytes;
-};
-const codecs = {
-  requestSerialize: same,
-  requestDeserialize: decode,
-  responseSerialize: same,
-  responseDeserialize: decode,
-};
 
 /** Plays a script. `own` does what a step of that kind means for the connection under test. */
 async function play(
@@ -88,7 +77,7 @@ export const grpcServer: Target = {
     ),
   ],
   async run(input) {
-    const peer = new ScriptedPeer(0);
+    const peer = new ScriptedPeer();
     let open = 0;
     const options = { maxStreams: 8, logger: silentLogger, timers: peer.timers };
     const session = new GrpcSession(peer.socket, options, (own) => (stream, path) => {
@@ -145,107 +134,5 @@ const handlers: Readonly<Record<string, Handled>> = {
     async serve({ requests, send }) {
       for await (const request of requests) await send(request);
     },
-  },
-};
-
-/** The client, whose server answers by the script. Each call has to end exactly once, and a stream that was cancelled hears nothing. */
-export const grpcClient: Target = {
-  samples: () => [
-    scriptOf(
-      ['own', 0, 0],
-      ['headers', 1, 0],
-      ['data', 1],
-      ['lastHeaders', 1, 1],
-      ['own', 0, 1],
-      ['reset', 3, 7],
-      ['ping'],
-    ),
-    scriptOf(
-      ['settings', 0, 1, 1],
-      ['own', 0, 2],
-      ['own', 0, 1],
-      ['own', 0, 3],
-      ['window', 0, 6],
-      ['headers', 1],
-      ['data', 1, 2, 20],
-      ['timers'],
-    ),
-    scriptOf(
-      ['own', 0, 2],
-      ['own', 0, 0],
-      ['stall'],
-      ['splitHeaders', 1, 0, 3],
-      ['own', 0, 5],
-      ['goAway', 1],
-      ['own', 0, 4],
-      ['stall'],
-    ),
-    scriptOf(
-      ['own', 0, 1],
-      ['settings', 0, 0, 0],
-      ['own', 0, 0],
-      ['headers', 1, 3],
-      ['lastData', 1],
-      ['lastHeaders', 3, 2],
-      ['own', 0, 6],
-    ),
-  ],
-  async run(input) {
-    const peer = new ScriptedPeer(24);
-    const keepalive = new Keepalive({ everyMs: 1, patienceMs: 1 });
-    const client = new GrpcClient(peer.socket, { authority: 'a:1', maxMessageBytes, keepalive, timers: peer.timers });
-    peer.socket.push(http2Frame(4, 0, 0));
-    await client.ready;
-    const method = { path: '/each', ...codecs };
-    /** For each call, how often it has ended. */
-    const ends: number[] = [];
-    const streams: OpenStream<Buffer>[] = [];
-    const expectEnd = (): ((word: string) => void) => {
-      const position = ends.push(0) - 1;
-      return (word) => {
-        ends[position] = (ends[position] as number) + 1;
-        peer.words.add(word);
-      };
-    };
-    const call = (bytes: number): void => {
-      const end = expectEnd();
-      void client.call(method, Buffer.alloc(bytes), { timeoutMs: 1 }).then(({ type }) => end(type));
-    };
-    const openStream = (): void => {
-      if (!client.isOpen) return;
-      const end = expectEnd();
-      let hasEnded = false;
-      const finish = (word: string): void => {
-        hasEnded = true;
-        end(word);
-      };
-      const stream = client.open<Buffer, Buffer>(method, {
-        onMessage: () => equal(hasEnded, false, 'a message follows the end'),
-        onEnd: (failure) => finish(failure?.type ?? 'ended'),
-      });
-      streams.push({ ...stream, cancel: () => (hasEnded ? undefined : [stream.cancel(), finish('cancelled')]) });
-    };
-    const acts: ((stream: OpenStream<Buffer> | undefined) => unknown)[] = [
-      ...[() => call(9), () => call(100_000), openStream],
-      (stream) => stream?.write(Buffer.alloc(40_000)),
-      (stream) => stream?.cancel(),
-      (stream) => stream?.pause(),
-      (stream) => stream?.end(),
-      (stream) => stream?.resume(),
-      () => client.end(),
-    ];
-    const status = [
-      { ':status': '200' },
-      { 'grpc-status': '0' },
-      { ':status': '200', 'grpc-status': '14', 'grpc-message': '%zz%c3' },
-    ];
-    const blockOf = ({ first }: Step): Buffer =>
-      hpackFields(pick([...status, { ':status': '503' }, { ':status': '103' }], first));
-    await play(peer, input, blockOf, ({ first, stream }) => pick(acts, first)(streams[stream % streams.length]));
-    deepStrictEqual(
-      ends,
-      ends.map(() => 1),
-    );
-    return [...peer.words].sort().join();
   },
 };

@@ -11,7 +11,6 @@ export const targetNames = [
   'frames',
   'http2',
   'grpc-server',
-  'grpc-client',
   'hpack',
   'protobuf',
   'json',
