@@ -11,5 +11,4 @@ export type { PeerAnswer, PeerCall, PeerNetwork } from './peer/peer-network.ts';
 export { DiscoveryServer, type DiscoveryServerOptions, type OtherRequests } from './server/discovery-server.ts';
 export { openSite } from './server/open-site.ts';
 export { PeerClient } from './server/peer-client.ts';
-export { type PlainRead, type PlainRequest, readPlainRequest } from './server/plain-request.ts';
 export type { SiteOptions } from './server/site.ts';

@@ -11,10 +11,8 @@ import { type Answer, codeAnswer } from '../wire/answer.ts';
 import { ParameterError } from '../wire/parameters.ts';
 import { parseSubscription, type WireRequest } from '../wire/parse-request.ts';
 import { resultCode } from '../wire/result-code.ts';
-import { AnswerEncoder } from './answer-encoder.ts';
 import { streamEvents } from './event-stream.ts';
 import { batchHeader } from './peer-client.ts';
-import { PlainConnection } from './plain-connection.ts';
 import { writePieces } from './write-pieces.ts';
 
 /** Handles requests outside the protocol: pages, metrics, health. */
@@ -41,13 +39,12 @@ const keepAliveMs = 120_000;
 /** Connections that wait to be accepted: after an outage all clients come at once. */
 const backlog = 4_096;
 
+/** Pipelined requests of one connection that may wait for their turn. A connection with more is closed. */
+const mostPipelined = 4_096;
+
 const jsonHeaders = ['content-type', 'application/json; charset=utf-8', batchHeader, '1'];
 
-/**
- * The protocol over HTTP. Requests as clients send them by the thousand are read and answered right on the socket, and a connection that
- * carries any other request is handed over to Node's HTTP server for good. A renewal costs the node 64 µs of CPU on the socket, and 106 µs
- * on a connection that was handed over (Node 24, 16 connections, medians of five alternating rounds of 4,000 renewals).
- */
+/** The protocol over HTTP. */
 export class DiscoveryServer {
   readonly #options: DiscoveryServerOptions;
   readonly #server: NetServer;
@@ -56,16 +53,14 @@ export class DiscoveryServer {
   readonly #refusals = new WeakMap<Socket, string>();
   /** Probes have no certificate. Where nobody has one, the metrics are open too. */
   readonly #openPaths: readonly string[];
-  readonly #general: Server;
-  readonly #encoder: AnswerEncoder;
+  readonly #http: Server;
   readonly #sockets = new Set<Socket>();
-  readonly #plain = new Map<Socket, PlainConnection>();
+  readonly #pipelined = new WeakMap<Socket, number>();
   #node: DiscoveryNode | undefined;
 
   constructor(options: DiscoveryServerOptions) {
     this.#options = options;
-    this.#encoder = new AnswerEncoder(jsonHeaders, options.runtime.clock);
-    this.#general = createHttp1Server((request, response) => this.#handle(request, response), {
+    this.#http = createHttp1Server((request, response) => this.#handleInTurn(request, response), {
       keepAliveTimeout: keepAliveMs,
       maxHeaderSize: maxHeaderBytes,
     });
@@ -103,8 +98,10 @@ export class DiscoveryServer {
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.#secure?.close();
-      this.#server.close(() => this.#general.close(() => resolve()));
-      for (const connection of this.#plain.values()) connection.end();
+      this.#server.close(() => this.#http.close(() => resolve()));
+      this.#http.closeIdleConnections();
+      // To Node a connection is idle only after its first request.
+      for (const socket of this.#sockets) if (socket.bytesRead === 0) socket.destroy();
     });
   }
 
@@ -122,33 +119,14 @@ export class DiscoveryServer {
   }
 
   #accept(socket: Socket): void {
-    // A broken connection is handled by its `close` event.
-    socket.on('error', () => {});
     this.#sockets.add(socket);
-    socket.once('close', () => {
-      this.#sockets.delete(socket);
-      this.#plain.delete(socket);
-    });
-    const remote = socket.remoteAddress ?? '';
-    const connection = new PlainConnection({
-      socket,
-      idleMs: keepAliveMs,
-      answer: (request, reply) => this.#answer(request, remote, reply),
-      encode: (answer) => this.#encoder.encode(answer),
-      handOver: (taken) => {
-        this.#plain.delete(taken);
-        this.#general.emit('connection', taken);
-        taken.resume();
-      },
-    });
-    this.#plain.set(socket, connection);
+    socket.once('close', () => this.#sockets.delete(socket));
+    this.#http.emit('connection', socket);
   }
 
   #serveStranger(socket: Socket, refusal: string): void {
-    this.#sockets.add(socket);
-    socket.once('close', () => this.#sockets.delete(socket));
     this.#refusals.set(socket, refusal);
-    this.#general.emit('connection', socket);
+    this.#accept(socket);
   }
 
   #answer({ method, name, query, body }: Call, remote: string, reply: (answer: Answer) => void): () => void {
@@ -157,7 +135,26 @@ export class DiscoveryServer {
     return () => {};
   }
 
-  /** A request that came through Node's HTTP server. */
+  /** Node hands over all pipelined requests at once. Each is begun only when the earlier answers have left, so that those do not pile up. */
+  #handleInTurn(request: IncomingMessage, response: ServerResponse): void {
+    if (response.socket !== null) {
+      this.#handle(request, response);
+      return;
+    }
+    const { socket } = request;
+    const count = (more: number): number => {
+      const waiting = (this.#pipelined.get(socket) ?? 0) + more;
+      this.#pipelined.set(socket, waiting);
+      return waiting;
+    };
+    if (count(1) > mostPipelined) socket.destroy();
+    response.once('socket', () => {
+      count(-1);
+      // Node flushes the response right after this event, and would finish one that has ended a second time.
+      queueMicrotask(() => this.#handle(request, response));
+    });
+  }
+
   #handle(request: IncomingMessage, response: ServerResponse): void {
     const { url = '', method = '' } = request;
     const refusal = this.#refusals.get(request.socket);

@@ -6,7 +6,7 @@ import type { FuzzTask } from './fuzz.ts';
 import { grpcServer } from './grpc-targets.ts';
 import { json, protobuf } from './message-targets.ts';
 import { mutate } from './mutation.ts';
-import { discovery, frames, hpack, http2 } from './network-targets.ts';
+import { frames, hpack, http2 } from './network-targets.ts';
 
 const maxCpuMs = 2_000;
 const maxBufferBytes = 256 * 1024 * 1024;
@@ -16,7 +16,6 @@ const { counters, current, directory, inputs, name, seconds, seed } = workerData
 const target = {
   backup: backup(directory),
   bbolt: bbolt(directory),
-  discovery,
   frames,
   'grpc-server': grpcServer,
   hpack,

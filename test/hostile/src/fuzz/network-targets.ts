@@ -1,10 +1,7 @@
-import { deepStrictEqual, ok } from 'node:assert';
-import { createServer, type IncomingMessage } from 'node:http';
+import { deepStrictEqual } from 'node:assert';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { readPlainRequest } from '@flotilla/discovery/server';
 import { FrameReader, textFrame } from '@flotilla/rpc';
 import * as rpc from '@flotilla/rpc/server';
 import { grpcHeaders, http2Frame, http2Opening } from '../http2-bytes.ts';
@@ -105,40 +102,6 @@ function echo(stream: rpc.Http2Stream): void {
   const chunks: Buffer[] = [];
   stream.onData = (chunk) => chunks.push(chunk);
   stream.onEnd = () => stream.respond(Buffer.concat(chunks));
-}
-
-/** A request that discovery's own parser takes must be the same request to Node's parser, which gets all others. */
-export const discovery: Target = {
-  samples: () =>
-    [
-      'POST /discovery/register?a=1 HTTP/1.1\r\nHost: a\r\nContent-Length: 7\r\nConnection: keep-alive\r\n\r\nappid=x',
-      'GET /discovery/fetch?appid=x&env=dev HTTP/1.1\r\nhost: a\r\naccept: */*\r\n\r\nGET /',
-    ].map((request) => Buffer.from(request)),
-  async run(input) {
-    const plain = readPlainRequest(input);
-    if (typeof plain === 'string') return plain;
-    const { body, end, method, name, query } = plain;
-    const other = await readWithNode(input.subarray(0, end));
-    ok(other !== undefined, "Node's parser refuses the request");
-    deepStrictEqual(other, { body, method, url: `/discovery/${name}?${query}`.replace(/\?$/, '') });
-    return name;
-  },
-};
-
-const nodeServer = createServer({ maxHeaderSize: 128 * 1024 });
-
-async function readWithNode(bytes: Buffer): Promise<object | undefined> {
-  const socket = memorySocket();
-  const requests: IncomingMessage[] = [];
-  nodeServer.removeAllListeners('request').on('request', (request) => requests.push(request));
-  nodeServer.emit('connection', socket);
-  socket.push(bytes);
-  await nextTurn();
-  const [request] = requests;
-  // A long body is complete only after its beginning has been read.
-  const body = request && (await Promise.race([text(request), nextTurn().then(() => nextTurn(undefined))]));
-  socket.destroy();
-  return request && { body, method: request.method, url: request.url?.replace(/\?$/, '') };
 }
 
 /** A socket that gives what is pushed into it, and forgets what is written. */

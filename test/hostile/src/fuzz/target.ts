@@ -7,17 +7,7 @@ export interface Target {
 }
 
 /** The parsers that the fuzzer knows. */
-export const targetNames = [
-  'frames',
-  'http2',
-  'grpc-server',
-  'hpack',
-  'protobuf',
-  'json',
-  'bbolt',
-  'backup',
-  'discovery',
-] as const;
+export const targetNames = ['frames', 'http2', 'grpc-server', 'hpack', 'protobuf', 'json', 'bbolt', 'backup'] as const;
 
 /** The name of a parser. */
 export type TargetName = (typeof targetNames)[number];
