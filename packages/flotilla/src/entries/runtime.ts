@@ -65,7 +65,6 @@ export {
   syncDirectory,
   syncFile,
   systemClock,
-  ThreadClock,
   type TimerHandle,
   type Timers,
   type TlsLimits,
