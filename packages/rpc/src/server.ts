@@ -29,7 +29,6 @@ export { UnreadableRequest, unknownEncoding } from './grpc/request-messages.ts';
 export { serveBoundMethod, serveStreamMethod } from './grpc/serve-call.ts';
 export { HeaderDecoder } from './http2/header-decoder.ts';
 export { HeaderError } from './http2/hpack-reader.ts';
-export { decodeHuffman } from './http2/hpack-text.ts';
 export { Http2Connection, mostStreams } from './http2/http2-connection.ts';
 export { http2Error, http2Preface } from './http2/http2-frame.ts';
 export type { Http2Stream } from './http2/http2-stream.ts';

@@ -1,5 +1,25 @@
 import { expect, it } from 'vitest';
-import { decodeHuffman, encodeHuffman } from '../src/http2/hpack-text.ts';
+import { codes, decodeHuffman } from '../src/http2/hpack-text.ts';
+
+/** The code of a text of which each character is a byte. */
+function encodeHuffman(text: string): Uint8Array {
+  const bytes: number[] = [];
+  let byte = 0;
+  let filled = 0;
+  const push = ({ length, bits }: (typeof codes)[number]): void => {
+    for (let position = length - 1; position >= 0; position -= 1) {
+      byte = (byte << 1) | ((bits >> position) & 1);
+      filled += 1;
+      if (filled < 8) continue;
+      bytes.push(byte);
+      byte = 0;
+      filled = 0;
+    }
+  };
+  for (const character of text) push(codes[character.charCodeAt(0)]!);
+  if (filled > 0) push({ length: 8 - filled, bits: 2 ** (8 - filled) - 1 });
+  return Uint8Array.from(bytes);
+}
 
 it('codes texts as RFC 7541 has them in its examples', () => {
   const examples = {
@@ -12,10 +32,6 @@ it('codes texts as RFC 7541 has them in its examples', () => {
     expect(Buffer.from(encodeHuffman(text)).toString('hex')).toBe(code);
     expect(decodeHuffman(Buffer.from(code, 'hex'))).toBe(text);
   }
-});
-
-it('gives a slash and a dot codes of the same length', () => {
-  expect(encodeHuffman('http://a/b')).toHaveLength(encodeHuffman('http:..a.b').length);
 });
 
 it('reads back every byte', () => {

@@ -8,13 +8,13 @@ const codeLengths =
   'kmkkmmmnmnnnnnonoomnonnnnlmnmnnomlkmmnnlnmmolmnnllmlnmnnkmmmnmmn' +
   'qqkjmnmpqqqrrqopjlqrrqrollqqsrrrkoklmllnmmppooqnqrqqrrrrrsrrrrrq';
 
-interface HuffmanCode {
+export interface HuffmanCode {
   readonly length: number;
   readonly bits: number;
 }
 
 /** By byte. */
-const codes: HuffmanCode[] = [];
+export const codes: HuffmanCode[] = [];
 /**
  * The code as a tree: at `2 * node + bit` is the next node, or, below zero, a byte less 256. The root is node 0. No branch leads
  * back to the root, so an entry of 0 means that no byte has a code that begins with these bits.
@@ -73,24 +73,4 @@ export function decodeHuffman(bytes: Uint8Array): string | undefined {
     }
   }
   return left < 8 && !hasZero ? text : undefined;
-}
-
-/** The code of a text of which each character is a byte. */
-export function encodeHuffman(text: string): Uint8Array {
-  const bytes: number[] = [];
-  let byte = 0;
-  let filled = 0;
-  const push = ({ length, bits }: HuffmanCode): void => {
-    for (let position = length - 1; position >= 0; position -= 1) {
-      byte = (byte << 1) | ((bits >> position) & 1);
-      filled += 1;
-      if (filled < 8) continue;
-      bytes.push(byte);
-      byte = 0;
-      filled = 0;
-    }
-  };
-  for (const character of text) push(codes[character.charCodeAt(0)] as HuffmanCode);
-  if (filled > 0) push({ length: 8 - filled, bits: 2 ** (8 - filled) - 1 });
-  return Uint8Array.from(bytes);
 }

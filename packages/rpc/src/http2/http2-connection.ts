@@ -42,7 +42,7 @@ const crowdedStreams = 1_024;
 const lingerMs = 250;
 
 /** The server's end of an HTTP/2 connection on which gRPC is spoken. */
-export class Http2Connection extends Http2Endpoint<Http2Stream> {
+export class Http2Connection extends Http2Endpoint {
   protected lastStream = 0;
   readonly #options: Http2ConnectionOptions;
   readonly #answers = new ResponseHeaderWriter();
@@ -97,10 +97,6 @@ export class Http2Connection extends Http2Endpoint<Http2Stream> {
     super.send(stream);
   }
 
-  protected get lastPeerStream(): number {
-    return this.lastStream;
-  }
-
   protected get framesPerTurn(): number {
     return this.streams.size > crowdedStreams ? framesPerTurnOfCrowded : framesPerTurn;
   }
@@ -152,10 +148,6 @@ export class Http2Connection extends Http2Endpoint<Http2Stream> {
     if (!stream.isClosed) stream.onEnd();
   }
 
-  protected takeReset(stream: Http2Stream): void {
-    this.forget(stream, undefined);
-  }
-
   protected takeLateData(id: number): void {
     if (!this.#resetHere.has(id)) this.#refuse(id, http2Error.streamClosed);
   }
@@ -163,9 +155,6 @@ export class Http2Connection extends Http2Endpoint<Http2Stream> {
   protected takeSettings(settings: ReadonlyMap<number, number>): void {
     if ((settings.get(setting.headerTableSize) ?? defaultTableBytes) < defaultTableBytes) this.#answers.forget();
   }
-
-  /** A client that goes away still reads the answers to its requests, and then closes the connection itself. */
-  protected takeGoAway(): void {}
 
   protected forgot({ id }: Http2Stream, code: number | undefined): void {
     if (code !== undefined) this.#rememberReset(id);

@@ -1,8 +1,7 @@
-// What both ends of an HTTP/2 connection (RFC 9113) do alike: read frames, keep the windows of flow control, answer pings and settings.
+// The frames of a server's HTTP/2 connection (RFC 9113): reading them, the windows of flow control, pings and settings.
 //
-// Flotilla does not use `node:http2`, for two reasons. That module frees a stream inside nghttp2's receive loop when a connection closes at
-// the wrong moment, which ends the process by SIGSEGV (nodejs/node#64113). And it costs more for each request than a put does: two streams,
-// a header object and several events. Here a request is one small object, and the frames of one turn of the event loop are one write.
+// `node:http2` spends two streams, a header object and several events on each request, which doubles what a put costs a leader's main thread.
+// The package's README has the measurement. Here a request is one small object, and the frames of one turn of the event loop are one write.
 //
 // Invariants:
 // - A stream is in `streams` from its first headers until `forget`, which tells the stream once that it has closed.
@@ -37,11 +36,11 @@ import {
   settingsFrame,
   writeFrameHeader,
 } from './http2-frame.ts';
+import type { FlowConnection, Http2Stream } from './http2-stream.ts';
 import { ReadTurns } from './read-turns.ts';
 import type { RequestHeaders } from './request-headers.ts';
-import type { FlowConnection, StreamFlow } from './stream-flow.ts';
 
-/** What either end of a connection needs. */
+/** The options of an `Http2Endpoint`. */
 export interface EndpointOptions {
   /** Called with the reason when a connection ends that the peer did not close. */
   readonly onError: (error: Error) => void;
@@ -66,11 +65,11 @@ const mostUntakenBytes = 1024 * 1024;
 /** A message of several frames is copied into them only while fewer bytes than these wait for the socket. */
 const mostFramedBytes = 256 * 1024;
 
-/** One end of an HTTP/2 connection. A server and a client add who opens streams, and what their headers say. */
-export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowConnection {
+/** The frames and the flow control of a connection. `Http2Connection` adds which streams are opened, and what their headers say. */
+export abstract class Http2Endpoint implements FlowConnection {
   protected readonly socket: Socket;
   protected readonly out: FrameWriter;
-  protected readonly streams = new TransientMap<number, Stream>();
+  protected readonly streams = new TransientMap<number, Http2Stream>();
   /** The window that the peer gives each new stream. */
   protected initialSendWindow = defaultWindow;
   readonly #options: EndpointOptions;
@@ -78,9 +77,9 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
   readonly #streamWindow: number;
   readonly #headers = new HeaderDecoder();
   /** Streams whose data wait for the connection's flow-control window. */
-  readonly #blocked = new Set<Stream>();
+  readonly #blocked = new Set<Http2Stream>();
   /** Streams whose whole messages wait for the socket to take what was framed. */
-  readonly #ahead = new Set<Stream>();
+  readonly #ahead = new Set<Http2Stream>();
   #blockedBytes = 0;
   #received: Buffer = Buffer.alloc(0);
   /** The chunks behind `#received`. */
@@ -119,23 +118,19 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
 
   /** The highest number of a stream that the client has opened. */
   protected abstract readonly lastStream: number;
-  /** The highest number of the peer's streams that this end has begun, which a GOAWAY frame tells. */
-  protected abstract readonly lastPeerStream: number;
   /** Frames that are taken in one go, before other connections get the thread. */
   protected abstract readonly framesPerTurn: number;
   /** The headers that have to leave before a stream's first data; `undefined` if they have left. */
-  protected abstract firstHeaders(stream: Stream): Buffer | undefined;
+  protected abstract firstHeaders(stream: Http2Stream): Buffer | undefined;
   /** Ends this side of a stream whose data have all been sent. */
-  protected abstract writeEnd(stream: Stream): void;
+  protected abstract writeEnd(stream: Http2Stream): void;
   protected abstract takeHeaders(id: number, headers: RequestHeaders, isLast: boolean): void;
-  protected abstract takeEnd(stream: Stream): void;
-  protected abstract takeReset(stream: Stream, code: number): void;
+  protected abstract takeEnd(stream: Http2Stream): void;
   /** Takes data for a stream that has closed. */
   protected abstract takeLateData(id: number): void;
   protected abstract takeSettings(settings: ReadonlyMap<number, number>): void;
-  protected abstract takeGoAway(lastStream: number, code: number, reason: string): void;
   /** Hears that a stream has closed, before the stream does. `code` is set if the peer was sent a reset. */
-  protected abstract forgot(stream: Stream, code: number | undefined): void;
+  protected abstract forgot(stream: Http2Stream, code: number | undefined): void;
 
   get isFull(): boolean {
     return this.out.isFull;
@@ -167,7 +162,7 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
     else this.#whenClosed.push(callback);
   }
 
-  send(stream: Stream): void {
+  send(stream: Http2Stream): void {
     const { pending } = stream;
     while (pending.length > 0) {
       const room = Math.min(this.#sendWindow, stream.sendWindow);
@@ -195,7 +190,7 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
     if (stream.isFinished) this.writeEnd(stream);
   }
 
-  giveWindow(stream: Stream, bytes: number): void {
+  giveWindow(stream: Http2Stream, bytes: number): void {
     stream.takenBytes += bytes;
     if (stream.takenBytes < this.#streamWindow / 2) return;
     this.out.write(numberFrame(frameType.windowUpdate, stream.id, stream.takenBytes));
@@ -203,7 +198,7 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
     stream.takenBytes = 0;
   }
 
-  reset(stream: Stream, code: number): void {
+  reset(stream: Http2Stream, code: number): void {
     this.forget(stream, code);
   }
 
@@ -230,7 +225,7 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
   }
 
   /** Takes room in both windows for one frame of data, if there is as much. */
-  protected takeRoom(stream: Stream, bytes: number): boolean {
+  protected takeRoom(stream: Http2Stream, bytes: number): boolean {
     if (bytes > Math.min(this.#sendWindow, stream.sendWindow, maxPayloadBytes)) return false;
     this.#sendWindow -= bytes;
     stream.sendWindow -= bytes;
@@ -238,12 +233,12 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
   }
 
   /** Ends this side of a stream with data for which room was taken. */
-  protected writeLastData(stream: Stream, bytes: Buffer): void {
+  protected writeLastData(stream: Http2Stream, bytes: Buffer): void {
     this.out.write(frameOf(frameType.data, frameFlag.endStream, stream.id, bytes));
   }
 
   /** Ends a stream here; with a code the peer is told so. */
-  protected forget(stream: Stream, code: number | undefined): void {
+  protected forget(stream: Http2Stream, code: number | undefined): void {
     if (!this.streams.delete(stream.id)) return;
     this.#blocked.delete(stream);
     this.#ahead.delete(stream);
@@ -256,14 +251,14 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
   }
 
   /** The open stream with a number; `undefined` if it has ended. @throws {ProtocolError} if it was never opened. */
-  protected streamOf(id: number): Stream | undefined {
+  protected streamOf(id: number): Http2Stream | undefined {
     const stream = this.streams.get(id);
     if (stream !== undefined || (id <= this.lastStream && id % 2 === 1)) return stream;
     throw new ProtocolError(http2Error.protocol, `stream ${id} has not been opened`);
   }
 
   /** Goes on with a large message in a later turn, once the socket has room, so that other messages pass it. */
-  #sendLater(stream: Stream): void {
+  #sendLater(stream: Http2Stream): void {
     if (this.#ahead.size === 0) this.#options.timers.defer(() => this.#sendAhead());
     this.#ahead.add(stream);
   }
@@ -278,13 +273,13 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
     this.#goOn(first);
   }
 
-  #countUnsent(stream: Stream, bytes: number): void {
+  #countUnsent(stream: Http2Stream, bytes: number): void {
     this.#blockedBytes += bytes - stream.unsentBytes;
     stream.unsentBytes = bytes;
   }
 
   /** A piece of a message, in one buffer with the stream's first headers. */
-  #writeData(stream: Stream, bytes: Buffer): void {
+  #writeData(stream: Http2Stream, bytes: Buffer): void {
     const start = this.firstHeaders(stream);
     const startBytes = start === undefined ? 0 : frameHeaderBytes + start.length;
     const isCopied = bytes.length < uncopiedBytes;
@@ -364,7 +359,7 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
     this.#hasFailed = true;
     const code = error instanceof ProtocolError ? error.code : http2Error.compression;
     this.#options.onError(error);
-    this.out.write(goAwayFrame(this.lastPeerStream, code, error.message));
+    this.out.write(goAwayFrame(this.lastStream, code, error.message));
     this.out.flush();
     this.socket.resume();
     this.socket.destroySoon();
@@ -392,7 +387,7 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
         return;
       case frameType.reset: {
         const stream = this.streamOf(id);
-        if (stream !== undefined) this.takeReset(stream, payload.readUInt32BE(0));
+        if (stream !== undefined) this.forget(stream, undefined);
         return;
       }
       case frameType.settings:
@@ -402,14 +397,11 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
         if ((flags & frameFlag.ack) === 0) this.#answerPing(payload);
         else this.#pings.shift()?.();
         return;
-      case frameType.goAway:
-        this.takeGoAway(payload.readUInt32BE(0) & largestWindow, payload.readUInt32BE(4), payload.toString('utf8', 8));
-        return;
       case frameType.windowUpdate:
         this.#takeWindow(id, payload);
         return;
       default:
-        // Frames of unknown types must be ignored.
+        // Frames of unknown types must be ignored. A client that has sent GOAWAY still reads its answers, and then closes the connection itself.
         return;
     }
   }
@@ -517,7 +509,7 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
     for (const stream of blocked) this.#goOn(stream);
   }
 
-  #goOn(stream: Stream): void {
+  #goOn(stream: Http2Stream): void {
     if (stream.pending.length === 0) return;
     this.send(stream);
     if (stream.pending.length === 0 && !this.out.isFull) stream.tellDrained();

@@ -69,10 +69,10 @@ export class PlainRequests {
 }
 
 /** @throws {TypeError} for what HTTP/1 cannot carry. */
-function requestOf({ headers, isRequestOver }: Http2Stream, connection: Duplex): ClientRequest {
+function requestOf({ headers, hasPeerEnded }: Http2Stream, connection: Duplex): ClientRequest {
   // The end of the stream ends the body, whatever length the client has announced.
   const fields = headers.fields.filter(([name]) => !/^(:|host$|content-length$)/.test(name) && !hopFields.has(name));
-  const framing = isRequestOver ? ['content-length', '0'] : ['transfer-encoding', 'chunked'];
+  const framing = hasPeerEnded ? ['content-length', '0'] : ['transfer-encoding', 'chunked'];
   const host = headers.get(':authority') ?? headers.get('host') ?? '';
   return request({
     method: headers.get(':method'),
