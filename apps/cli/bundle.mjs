@@ -38,7 +38,10 @@ const bundling = {
   mainFields: ['module', 'main'],
   // Few of rxjs's modules are needed, and to Node it offers one file with all.
   // What has native code or files of its own stays as it is; the others load parts that no command asks for.
-  external: [...['@grpc/proto-loader', 'classic-level', 'pino', 'pino-pretty'], ...['prom-client', 'sorted-btree']],
+  external: [
+    ...['@grpc/proto-loader', 'classic-level', 'pino', 'pino-pretty'],
+    ...['fastify', 'prom-client', 'sorted-btree'],
+  ],
 };
 
 rmSync(folder, { recursive: true, force: true });

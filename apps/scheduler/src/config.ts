@@ -61,14 +61,6 @@ export const defaultSchedulerAppConfig: SchedulerAppConfig = Object.freeze({
   shutdownTimeoutMs: 5000,
 });
 
-/** Ports that the system chooses. The data directory must be given. */
-export const testSchedulerAppConfig: SchedulerAppConfig = Object.freeze({
-  ...defaultSchedulerAppConfig,
-  listen: '127.0.0.1:0',
-  http: '127.0.0.1:0',
-  logFormat: 'json',
-});
-
 /** A scheduler's configuration that cannot be used, with everything that is wrong with it. */
 export class SchedulerAppConfigError extends OptionsConfigError {
   override readonly name = 'SchedulerAppConfigError';

@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../../packages/test-harness/test/until.ts';
-import { type SchedulerAppConfig, testSchedulerAppConfig } from '../src/config.ts';
+import type { SchedulerAppConfig } from '../src/config.ts';
 import { type SchedulerServer, startSchedulerServer } from '../src/scheduler-server.ts';
 import { temporaryDirectory } from './scheduler-process.ts';
+import { testSchedulerAppConfig } from './test-config.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });
 

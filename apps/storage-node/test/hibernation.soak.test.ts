@@ -3,13 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { flotillapb, schedulerpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import {
-  isSchedulerError,
-  OperatorClient,
-  type OrderFields,
-  testGrpcSchedulerClientConfig,
-} from '@flotilla/scheduler-client';
+import { isSchedulerError, OperatorClient, type OrderFields } from '@flotilla/scheduler-client';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { testGrpcSchedulerClientConfig } from '../../../packages/scheduler-client/test/test-config.ts';
 import { until } from '../../../packages/test-harness/test/until.ts';
 import { defaultStorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
 import { startStorageNode } from '../src/start-storage-node.ts';

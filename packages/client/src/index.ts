@@ -35,7 +35,6 @@ export {
   RawClientConfigError,
   type ReadPreference,
   resolveRawClientConfig,
-  testRawClientConfig,
 } from './config.ts';
 export type { DeletedRange, DeleteRangeOptions } from './delete-range.ts';
 export { findStoreAt } from './find-store.ts';

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { defaultRawClientConfig, resolveRawClientConfig, testRawClientConfig } from '../src/index.ts';
+import { defaultRawClientConfig, resolveRawClientConfig } from '../src/index.ts';
+import { testRawClientConfig } from './test-config.ts';
 
 it('completes, accepts and freezes the defaults and the test values', () => {
   expect(resolveRawClientConfig()).toEqual(defaultRawClientConfig);

@@ -1,10 +1,11 @@
 import { errorpb, kvrpcpb, metapb, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import { createSystemRuntime, SimulatedWorld, silentLogger } from '@flotilla/runtime';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createRawClient, type LocalStore, type RawClient, testRawClientConfig } from '../src/index.ts';
+import { createRawClient, type LocalStore, type RawClient } from '../src/index.ts';
 import { createRouting } from '../src/routing.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { bytes } from './test-client.ts';
+import { testRawClientConfig } from './test-config.ts';
 
 const { TinyKv } = tinykvpb;
 

@@ -1,7 +1,8 @@
 import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runtime';
 import { onTestFinished } from 'vitest';
-import { createRawClient, type RawClient, type RawClientConfig, testRawClientConfig } from '../src/index.ts';
+import { createRawClient, type RawClient, type RawClientConfig } from '../src/index.ts';
 import { FakeCluster } from './fake-cluster.ts';
+import { testRawClientConfig } from './test-config.ts';
 
 /** A fake cluster with a client at it; both end with the test. */
 export async function startTestCluster(

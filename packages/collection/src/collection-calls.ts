@@ -154,18 +154,19 @@ export interface WhereCalls<Value, Key> {
  * A named set of keys. Calls reject with a `TransactionError`; only after the code `outcomeUnknown` may a failed write have been applied.
  * `Input` is what a write takes, which differs from `Value` where a schema has defaults or transforms.
  */
-// The order of the parts matters: `tx.in` infers the type of the keys from the last `scan`.
-export type Collection<Value = unknown, Key = string, Input = Value> = WhereCalls<Value, Key> &
-  PatchCall<Value, Key> &
-  EnsureCall &
-  AggregateCall<Value, Key, KeyRange<Bound<Key>>, ReadOptions> &
-  PreviousWatch<Value, Key> &
-  PartialTupleCalls<Value, Key> &
-  CollectionBase<Value, Key, Input> &
-  InputUpdate<Value, Key, Input> &
-  PageCall<Value, Key> &
-  KeylessWrites<Value, Key, Input> &
-  IndexCalls<Value, Key>;
+export type Collection<Value = unknown, Key = string, Input = Value> =
+  // The order of the parts matters: `tx.in` infers the type of the keys from the last `scan`.
+  WhereCalls<Value, Key> &
+    PatchCall<Value, Key> &
+    EnsureCall &
+    AggregateCall<Value, Key, KeyRange<Bound<Key>>, ReadOptions> &
+    PreviousWatch<Value, Key> &
+    PartialTupleCalls<Value, Key> &
+    CollectionBase<Value, Key, Input> &
+    InputUpdate<Value, Key, Input> &
+    PageCall<Value, Key> &
+    KeylessWrites<Value, Key, Input> &
+    IndexCalls<Value, Key>;
 
 /** A collection whose `by` takes only the declared indexes, if the compiler knows their names. */
 export type DeclaredCollection<Value, Key, Input, Indexes> = IfNamed<

@@ -51,6 +51,7 @@ export { DuplicateError } from './indexes/duplicate-error.ts';
 export { fieldOfText, fieldsOfTexts, textOfField } from './indexes/field-text.ts';
 export type {
   Index,
+  IndexBase,
   IndexCheck,
   IndexField,
   IndexFieldInfo,

@@ -31,7 +31,6 @@ export {
   ConfigCenterConfigError,
   defaultConfigCenterConfig,
   resolveConfigCenterConfig,
-  testConfigCenterConfig,
 } from './config-center/config.ts';
 export {
   ConfigCenter,
@@ -151,7 +150,6 @@ export {
   type ServiceRegistryConfig,
   ServiceRegistryConfigError,
   serviceRegistryViolations,
-  testServiceRegistryConfig,
 } from './registry/config.ts';
 export type { HealthCheck, HealthProber } from './registry/health-check.ts';
 export type { HealthMonitor, HealthReport } from './registry/health-monitor.ts';

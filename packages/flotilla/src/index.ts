@@ -61,6 +61,7 @@ export {
   has,
   type IncrementOptions,
   type Index,
+  type IndexBase,
   type IndexCheck,
   type IndexField,
   type IndexInfo,

@@ -78,7 +78,6 @@ export {
   type GrpcSchedulerClientConfig,
   GrpcSchedulerClientConfigError,
   resolveGrpcSchedulerClientConfig,
-  testGrpcSchedulerClientConfig,
 } from './remote/grpc-client-config.ts';
 export { GrpcSchedulerClient, type GrpcSchedulerClientOptions } from './remote/grpc-scheduler-client.ts';
 export type { HeartbeatCounts } from './remote/heartbeat-stream.ts';

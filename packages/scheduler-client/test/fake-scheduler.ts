@@ -10,8 +10,9 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import { type GrpcSchedulerClientConfig, testGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
+import type { GrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
 import { GrpcSchedulerClient } from '../src/remote/grpc-scheduler-client.ts';
+import { testGrpcSchedulerClientConfig } from './test-config.ts';
 
 /** The cluster that fake schedulers serve. */
 export const clusterId = 77;

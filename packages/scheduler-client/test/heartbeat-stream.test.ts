@@ -2,8 +2,8 @@ import { metapb, schedulerpb } from '@flotilla/protocol';
 import { grpcStatus, type StreamEvents, statusError } from '@flotilla/rpc';
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
 import { beforeEach, expect, test } from 'vitest';
-import { testGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
 import { type HeartbeatConnection, HeartbeatStream } from '../src/remote/heartbeat-stream.ts';
+import { testGrpcSchedulerClientConfig } from './test-config.ts';
 
 /** The client's side of a stream; what was written is kept. */
 class FakeStream {

@@ -7,7 +7,7 @@ import { isForLeadersOf } from './balance/scheduler-definition.ts';
 import { Coordinator } from './coordinator/coordinator.ts';
 import { OperatorController, type PushedRequest } from './operator/operator-controller.ts';
 import type { ScheduledOperator } from './operator/running-operator.ts';
-import { loadSettingsOf, type PlacementSettings } from './settings/placement-settings.ts';
+import type { PlacementSettings } from './settings/placement-settings.ts';
 import { globalNamespace, type NamespaceRange, type StoreAttributes } from './settings/store-attributes.ts';
 import type { StoreView } from './store-registry.ts';
 import { ClusterLoad } from './view/cluster-load.ts';
@@ -117,7 +117,7 @@ export class Placement {
       random: runtime.random,
       regions: this.regions,
       heat: stated?.heat?.(this.heat) ?? this.heat,
-      load: loadSettingsOf(settings).balanceByLoad && this.#knowsLoad(all) ? this.load : undefined,
+      load: settings.balanceByLoad && this.#knowsLoad(all) ? this.load : undefined,
       namespaceOf: (region) => this.#namespaceOf(region),
       isSplitRecent: (regionId) => this.#isSplitRecent(regionId, settings, all),
       wantedSizeOf: (region) => wantedSizeOf(region, all, settings.maxReplicas),
@@ -129,7 +129,7 @@ export class Placement {
   /** Takes in the load and the latencies of a store's heartbeat. */
   observeStore(stats: schedulerpb.StoreStats): void {
     this.load.observe(stats.storeId, stats.load, largestOf(stats) > 0);
-    this.pace.observe(stats, loadSettingsOf(this.#options.settings()).balanceByLoad && this.load.isLasting);
+    this.pace.observe(stats, this.#options.settings().balanceByLoad && this.load.isLasting);
   }
 
   /** Takes note of a split that a leader has reported. */
@@ -249,7 +249,7 @@ export class Placement {
   }
 
   #isSplitRecent(regionId: number, settings: PlacementSettings, stores: readonly StoreView[]): boolean {
-    if (loadSettingsOf(settings).balanceByLoad && this.#splitForLoad.has(regionId)) return false;
+    if (settings.balanceByLoad && this.#splitForLoad.has(regionId)) return false;
     const nowMs = this.#options.runtime.clock.monotonicMs();
     const sinceMs = nowMs - (this.#splitAtMs.get(regionId) ?? this.#startedAtMs);
     if (sinceMs >= settings.splitMergeIntervalSec * 1000) return false;

@@ -50,20 +50,6 @@ export const defaultServerConfig: Required<ServerConfig> = Object.freeze({
   snapshotIdleTimeoutMs: 30_000,
 });
 
-/** Limits small enough to be crossed quickly. */
-export const testServerConfig: ServerConfig = Object.freeze({
-  ...defaultServerConfig,
-  maxKeyBytes: 64,
-  maxValueBytes: 4_096,
-  maxRequestBytes: 8_192,
-  maxBatchWrites: 16,
-  maxScanPairs: 100,
-  maxScanBytes: 8_192,
-  maxMessageBytes: 65_536,
-  shutdownTimeoutMs: 1_000,
-  snapshotIdleTimeoutMs: 1_000,
-});
-
 /** How a store talks to the other stores. Sizes are in bytes, times in milliseconds. */
 export interface TransportConfig {
   /** Messages that may wait for one store; one more is refused with `full`. */
@@ -95,17 +81,6 @@ export const defaultTransportConfig: TransportConfig = Object.freeze({
   keepaliveTimeoutMs: 3_000,
   snapshotChunkBytes: 1024 * 1024,
   snapshotTimeoutMs: 600_000,
-});
-
-/** Short pauses and small queues. */
-export const testTransportConfig: TransportConfig = Object.freeze({
-  ...defaultTransportConfig,
-  maxQueuedMessages: 16,
-  maxQueuedBytes: 65_536,
-  reconnectInitialMs: 5,
-  reconnectMaxMs: 20,
-  snapshotChunkBytes: 1_024,
-  snapshotTimeoutMs: 10_000,
 });
 
 /** A configuration that cannot be used, with every reason at once. */

@@ -40,8 +40,6 @@ export {
   type ServerConfig,
   ServerConfigError,
   type TransportConfig,
-  testServerConfig,
-  testTransportConfig,
 } from './config.ts';
 export { type GrpcServer, type GrpcServerOptions, type ServedOnPort, startGrpcServer } from './grpc-server.ts';
 export { handOver, type NodeDuties } from './hand-over.ts';

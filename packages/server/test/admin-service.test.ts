@@ -1,9 +1,10 @@
 import { flotillapb, metapb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, it } from 'vitest';
-import { createAdminService, testServerConfig } from '../src/index.ts';
+import { createAdminService } from '../src/index.ts';
 import { callService } from './call-service.ts';
 import { FakeStore, testPeer } from './fake-store.ts';
+import { testServerConfig } from './test-config.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const { Matched, Unknown } = flotillapb.RegionHashState;

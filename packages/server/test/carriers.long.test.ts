@@ -6,7 +6,8 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { grpcProxy } from '../../test-harness/test/grpc-proxy.ts';
 import { until } from '../../test-harness/test/until.ts';
-import { type GrpcServerOptions, startGrpcServer, testServerConfig } from '../src/index.ts';
+import { type GrpcServerOptions, startGrpcServer } from '../src/index.ts';
+import { testServerConfig } from './test-config.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const { deliverWhole: method } = flotillapb.Members;

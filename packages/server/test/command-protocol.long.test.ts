@@ -4,8 +4,9 @@ import { emptyFrame, FrameReader, openFramedConnection, textFrame } from '@floti
 import { createMemoryLogger, createSeededRandom, createSystemRuntime } from '@flotilla/runtime';
 import { expect, it, onTestFinished } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
-import { createCommandProtocol, startGrpcServer, testServerConfig } from '../src/index.ts';
+import { createCommandProtocol, startGrpcServer } from '../src/index.ts';
 import { FakeStore, testContext } from './fake-store.ts';
+import { testServerConfig } from './test-config.ts';
 
 const { CommandMethod } = flotillapb;
 const { rawGet, rawPut } = tinykvpb.TinyKv;

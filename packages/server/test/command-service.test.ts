@@ -3,8 +3,9 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { Client, type ClientDuplexStream, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
-import { createCommandService, type ServerConfig, startGrpcServer, testServerConfig } from '../src/index.ts';
+import { createCommandService, type ServerConfig, startGrpcServer } from '../src/index.ts';
 import { FakeStore, testContext } from './fake-store.ts';
+import { testServerConfig } from './test-config.ts';
 
 const { CommandMethod } = flotillapb;
 const { rawGet, rawPut } = tinykvpb.TinyKv;

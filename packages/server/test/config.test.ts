@@ -4,9 +4,8 @@ import {
   defaultTransportConfig,
   resolveServerConfig,
   resolveTransportConfig,
-  testServerConfig,
-  testTransportConfig,
 } from '../src/index.ts';
+import { testServerConfig, testTransportConfig } from './test-config.ts';
 
 describe('server configuration', () => {
   it('completes, accepts and freezes the defaults and the test values', () => {

@@ -4,11 +4,12 @@ import { RequestError, type RequestErrorCode } from '@flotilla/rpc';
 import type { UnaryServiceMethod } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { SchedulerCore, testSchedulerConfig } from '@flotilla/scheduler';
-import { GrpcSchedulerClient, testGrpcSchedulerClientConfig } from '@flotilla/scheduler-client';
+import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { expect, onTestFinished, test } from 'vitest';
-import { testServerConfig } from '../src/config.ts';
+import { testGrpcSchedulerClientConfig } from '../../scheduler-client/test/test-config.ts';
 import { startGrpcServer } from '../src/grpc-server.ts';
 import { createSchedulerService } from '../src/scheduler/scheduler-service.ts';
+import { testServerConfig } from './test-config.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 

@@ -5,8 +5,9 @@ import { status } from '@grpc/grpc-js';
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
-import { parseListenAddress, startGrpcServer, startHttpServer, testServerConfig } from '../src/index.ts';
+import { parseListenAddress, startGrpcServer, startHttpServer } from '../src/index.ts';
 import { testContext } from './fake-store.ts';
+import { testServerConfig } from './test-config.ts';
 import { startTestServer } from './test-server.ts';
 
 const { TinyKv } = tinykvpb;

@@ -7,15 +7,9 @@ import { createSystemRuntime, SimulatedWorld, silentLogger } from '@flotilla/run
 import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
-import {
-  GrpcTransport,
-  type GrpcTransportOptions,
-  type ServerConfig,
-  startGrpcServer,
-  testServerConfig,
-  testTransportConfig,
-} from '../src/index.ts';
+import { GrpcTransport, type GrpcTransportOptions, type ServerConfig, startGrpcServer } from '../src/index.ts';
 import { raftOpening } from '../src/transport/raft-protocol.ts';
+import { testServerConfig, testTransportConfig } from './test-config.ts';
 import { startTestServer, type TestServer } from './test-server.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });

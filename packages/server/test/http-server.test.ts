@@ -10,10 +10,10 @@ import {
   registerStoreMetrics,
   startHttpServer,
   storeStatus,
-  testServerConfig,
 } from '../src/index.ts';
 import { callService } from './call-service.ts';
 import { FakeStore, testPeer } from './fake-store.ts';
+import { testServerConfig } from './test-config.ts';
 
 const logger = createMemoryLogger();
 const runtime = createSystemRuntime({ logger, seed: 1 });

@@ -6,8 +6,9 @@ import { recognise } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { Client, credentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
-import { createTinyKvService, type PortProtocol, startGrpcServer, testServerConfig } from '../src/index.ts';
+import { createTinyKvService, type PortProtocol, startGrpcServer } from '../src/index.ts';
 import { FakeStore, testContext } from './fake-store.ts';
+import { testServerConfig } from './test-config.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const { TinyKv } = tinykvpb;

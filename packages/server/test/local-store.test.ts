@@ -1,7 +1,8 @@
 import { flotillapb, kvrpcpb, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import { expect, it } from 'vitest';
-import { createLocalStore, testServerConfig } from '../src/index.ts';
+import { createLocalStore } from '../src/index.ts';
 import { FakeStore, testContext } from './fake-store.ts';
+import { testServerConfig } from './test-config.ts';
 
 const { TinyKv } = tinykvpb;
 const key = Buffer.from('a');

@@ -2,18 +2,14 @@ import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { type SchedulerConfig, SchedulerCore, testSchedulerConfig } from '@flotilla/scheduler';
-import {
-  GrpcSchedulerClient,
-  OperatorClient,
-  RegionMirror,
-  testGrpcSchedulerClientConfig,
-} from '@flotilla/scheduler-client';
+import { GrpcSchedulerClient, OperatorClient, RegionMirror } from '@flotilla/scheduler-client';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { testServerConfig } from '../src/config.ts';
+import { testGrpcSchedulerClientConfig } from '../../scheduler-client/test/test-config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';
 import { createOperatorService } from '../src/scheduler/operator-service.ts';
 import { createSchedulerService } from '../src/scheduler/scheduler-service.ts';
+import { testServerConfig } from './test-config.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const { OrderType } = flotillapb;

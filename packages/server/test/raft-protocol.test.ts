@@ -4,15 +4,10 @@ import { frameHeader, textFrame } from '@flotilla/rpc';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
 import { expect, it, onTestFinished } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
-import {
-  createRaftProtocol,
-  GrpcTransport,
-  startGrpcServer,
-  testServerConfig,
-  testTransportConfig,
-} from '../src/index.ts';
+import { createRaftProtocol, GrpcTransport, startGrpcServer } from '../src/index.ts';
 import { raftOpening } from '../src/transport/raft-protocol.ts';
 import { FakeStore } from './fake-store.ts';
+import { testServerConfig, testTransportConfig } from './test-config.ts';
 
 const logger = createMemoryLogger();
 const runtime = createSystemRuntime({ logger, seed: 1 });

@@ -1,8 +1,8 @@
 import { flotillapb } from '@flotilla/protocol';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { testServerConfig } from '../src/index.ts';
 import { testContext } from './fake-store.ts';
+import { testServerConfig } from './test-config.ts';
 import { startTestServer } from './test-server.ts';
 
 const { rawBatchWrite } = flotillapb.RawBatch;

@@ -1,9 +1,9 @@
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { testServerConfig } from '../src/index.ts';
 import { batchWrite } from '../src/store/store-handlers.ts';
 import { testContext } from './fake-store.ts';
+import { testServerConfig } from './test-config.ts';
 import { startTestServer } from './test-server.ts';
 
 const { TinyKv } = tinykvpb;

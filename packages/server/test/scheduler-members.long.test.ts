@@ -7,9 +7,9 @@ import { GrpcSchedulerClient, OperatorClient } from '@flotilla/scheduler-client'
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { MemberRaft } from '../../scheduler/src/member/member-raft.ts';
 import { eventually } from '../../test-harness/test/until.ts';
-import { testServerConfig } from '../src/config.ts';
 import { startGrpcServer } from '../src/grpc-server.ts';
 import { SchedulerHost } from '../src/scheduler/scheduler-host.ts';
+import { testServerConfig } from './test-config.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const context = {

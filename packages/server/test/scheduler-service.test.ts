@@ -5,19 +5,16 @@ import { type MethodDefinition, metapb, schedulerpb } from '@flotilla/protocol';
 import { GrpcClient } from '@flotilla/rpc';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { SchedulerCore, testSchedulerConfig } from '@flotilla/scheduler';
-import {
-  GrpcSchedulerClient,
-  type GrpcSchedulerClientConfig,
-  testGrpcSchedulerClientConfig,
-} from '@flotilla/scheduler-client';
+import { GrpcSchedulerClient, type GrpcSchedulerClientConfig } from '@flotilla/scheduler-client';
 import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { schedulerClientCompliance } from '../../../test/compliance/scheduler-client/compliance-suite.ts';
+import { testGrpcSchedulerClientConfig } from '../../scheduler-client/test/test-config.ts';
 import { grpcProxy } from '../../test-harness/test/grpc-proxy.ts';
-import { testServerConfig } from '../src/config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';
 import { createSchedulerService } from '../src/scheduler/scheduler-service.ts';
+import { testServerConfig } from './test-config.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const { Scheduler } = schedulerpb;

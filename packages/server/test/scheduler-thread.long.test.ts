@@ -14,17 +14,17 @@ import {
   spawnSchedulerThread,
   ThreadSchedulerClient,
   type ThreadSchedulerClientOptions,
-  testGrpcSchedulerClientConfig,
   withReportThread,
 } from '@flotilla/scheduler-client';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { schedulerClientCompliance } from '../../../test/compliance/scheduler-client/compliance-suite.ts';
+import { testGrpcSchedulerClientConfig } from '../../scheduler-client/test/test-config.ts';
 import { findFreePorts } from '../../test-harness/src/processes/free-ports.ts';
 import { until } from '../../test-harness/test/until.ts';
-import { testServerConfig } from '../src/config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';
 import { createSchedulerService } from '../src/scheduler/scheduler-service.ts';
+import { testServerConfig } from './test-config.ts';
 
 const threads: Worker[] = [];
 const note = (thread: Worker): void => {

@@ -3,8 +3,9 @@ import { flotillapb, raft_serverpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { queueBefore } from '../../test-harness/test/queue-before.ts';
-import { GrpcTransport, testTransportConfig } from '../src/index.ts';
+import { GrpcTransport } from '../src/index.ts';
 import { askNode } from '../src/scheduler/ask-node.ts';
+import { testTransportConfig } from './test-config.ts';
 import { startTestServer } from './test-server.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });

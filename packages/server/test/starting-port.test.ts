@@ -4,8 +4,9 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { MockScheduler } from '@flotilla/scheduler-client';
 import { expect, it, onTestFinished } from 'vitest';
 import { grpcProxy } from '../../test-harness/test/grpc-proxy.ts';
-import { testServerConfig as config, createTinyKvService, startGrpcServer } from '../src/index.ts';
+import { createTinyKvService, startGrpcServer } from '../src/index.ts';
 import { FakeStore, testContext } from './fake-store.ts';
+import { testServerConfig as config } from './test-config.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 

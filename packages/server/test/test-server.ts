@@ -11,9 +11,9 @@ import {
   type PortProtocol,
   type ServerConfig,
   startGrpcServer,
-  testServerConfig,
 } from '../src/index.ts';
 import { FakeStore } from './fake-store.ts';
+import { testServerConfig } from './test-config.ts';
 
 /** A served store with a client at it; both end with the test. */
 export interface TestServer {

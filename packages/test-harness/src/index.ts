@@ -37,7 +37,6 @@ export { InProcessNetwork, type LinkFaults } from './cluster/in-process-network.
 export { NodeRun } from './cluster/node-run.ts';
 export { ProtocolClient, userOf, userWith } from './cluster/protocol-client.ts';
 export { RegionOrders } from './cluster/region-orders.ts';
-export { RegisterClient } from './cluster/register-client.ts';
 export { awaitEqualReplicas, replicaHashes } from './cluster/replica-data.ts';
 export { SchedulerLink } from './cluster/scheduler-link.ts';
 export { SimulatedClient, type TextPair } from './cluster/simulated-client.ts';

@@ -53,6 +53,7 @@ export {
   homeOf,
   type IncrementOptions,
   type Index,
+  type IndexBase,
   type IndexCheck,
   type IndexCopy,
   type IndexDeclarations,

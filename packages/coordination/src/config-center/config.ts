@@ -20,12 +20,6 @@ export const defaultConfigCenterConfig: ConfigCenterConfig = Object.freeze({
   enableValidation: true,
 });
 
-/** A history short enough to be filled quickly. */
-export const testConfigCenterConfig: ConfigCenterConfig = Object.freeze({
-  ...defaultConfigCenterConfig,
-  maxVersionHistory: 10,
-});
-
 /** A configuration of the configuration centre that cannot be used, with every reason at once. */
 export class ConfigCenterConfigError extends ConfigError {
   constructor(violations: readonly string[]) {

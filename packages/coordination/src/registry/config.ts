@@ -50,17 +50,6 @@ export const defaultServiceRegistryConfig: ServiceRegistryConfig = Object.freeze
   retainMs: 60_000,
 });
 
-/** Short leases and frequent checks. */
-export const testServiceRegistryConfig: ServiceRegistryConfig = Object.freeze({
-  ...defaultServiceRegistryConfig,
-  ttlMs: 5_000,
-  healthCheckIntervalMs: 2_000,
-  healthCheckTimeoutMs: 1_000,
-  probeIntervalMs: 1_000,
-  backoffInitialMs: 50,
-  backoffMaxMs: 500,
-});
-
 /** A configuration of the registry that cannot be used, with every reason at once. */
 export class ServiceRegistryConfigError extends ConfigError {
   constructor(violations: readonly string[]) {

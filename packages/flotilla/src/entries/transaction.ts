@@ -53,6 +53,7 @@ export {
   type JobOptions,
   type JobRange,
   type JobStateName,
+  type JoinCalls,
   type KeyRange,
   type ListedJob,
   type LockOptions,

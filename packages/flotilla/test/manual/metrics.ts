@@ -7,10 +7,11 @@ import { promisify } from 'node:util';
 import { create } from '@flotilla/coordination';
 import { defaultDiscoveryAppConfig, startDiscovery } from '@flotilla/discovery-app';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { startSchedulerServer, testSchedulerAppConfig } from '@flotilla/scheduler-app';
+import { startSchedulerServer } from '@flotilla/scheduler-app';
 import { startStorageNode, testStorageNodeConfig } from '@flotilla/storage-node';
 import { Registry } from 'prom-client';
 import { vi } from 'vitest';
+import { testSchedulerAppConfig } from '../../../../apps/scheduler/test/test-config.ts';
 import { open } from '../../src/index.ts';
 import { code, plain, table } from './markdown.ts';
 

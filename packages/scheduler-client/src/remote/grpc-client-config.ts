@@ -40,15 +40,6 @@ export const defaultGrpcSchedulerClientConfig: ResolvedClientConfig = Object.fre
   keepaliveTimeoutMs: 3000,
 });
 
-/** Short pauses and a small queue. */
-export const testGrpcSchedulerClientConfig: ResolvedClientConfig = Object.freeze({
-  ...defaultGrpcSchedulerClientConfig,
-  connectTimeoutMs: 5000,
-  backoffInitialMs: 5,
-  backoffMaxMs: 20,
-  maxQueuedHeartbeats: 8,
-});
-
 /** A configuration that cannot be used, with everything that is wrong with it. */
 export class GrpcSchedulerClientConfigError extends ConfigError {
   constructor(violations: readonly string[]) {

@@ -1,7 +1,6 @@
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { createMemoryLogger, type Runtime, SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { testGrpcSchedulerClientConfig } from '../../src/remote/grpc-client-config.ts';
 import type {
   FromSchedulerThread,
   SchedulerThreadData,
@@ -10,6 +9,7 @@ import type {
 import type { SchedulerThreadEvents } from '../../src/scheduler-thread/spawn.ts';
 import type { SchedulerThreadConfig } from '../../src/scheduler-thread/thread-config.ts';
 import { ThreadSchedulerClient } from '../../src/scheduler-thread/thread-scheduler-client.ts';
+import { testGrpcSchedulerClientConfig } from '../test-config.ts';
 
 /** A thread that does what the test tells it, in simulated time. */
 class FakeThread {

@@ -1,5 +1,4 @@
 import type { flotillapb } from '@flotilla/protocol';
-import { loadSettingsOf } from '../settings/placement-settings.ts';
 import type { ClusterView, LoadView } from '../view/cluster-view.ts';
 import type { LoadSplitObstacle } from '../view/load-split.ts';
 import type { RegionView } from '../view/region-view.ts';
@@ -70,12 +69,12 @@ export function splitObstacleOf(
   if (split === undefined) return undefined;
   if (split.type !== 'split') return { ...obstacles[split.type], key: split.key };
   if (isAlone) return { ...obstacles.oneStore, key: noKey };
-  return loadSettingsOf(view.settings).splitByLoad ? undefined : { ...obstacles.switchedOff, key: noKey };
+  return view.settings.splitByLoad ? undefined : { ...obstacles.switchedOff, key: noKey };
 }
 
 function hotSpotOf(store: LoadedStore, isAlone: boolean, view: ClusterView, load: LoadView) {
   const [heaviest] = store.replicas;
-  const limitCores = isAlone ? loadSettingsOf(view.settings).busyCores : store.limitCores;
+  const limitCores = isAlone ? view.settings.busyCores : store.limitCores;
   if (!load.isLasting || store.cores <= limitCores || heaviest?.isLeader !== true) return undefined;
   if (heaviest.cores < dominantShare * store.cores) return undefined;
   const obstacle = splitObstacleOf(heaviest.region, isAlone, view, load);

@@ -21,7 +21,6 @@ import {
   planOf,
   planTransfer,
 } from '../operator/operator-plan.ts';
-import { loadSettingsOf } from '../settings/placement-settings.ts';
 import type { ClusterView, LoadView } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { hasRoomFor } from '../view/score.ts';
@@ -71,7 +70,7 @@ interface Relief {
 /** The next change that evens out the stores' CPU time. */
 export function spreadLoad(view: ClusterView, load: LoadView, notes: Notes): OperatorPlan | undefined {
   const { hotRegionScheduleLimit } = view.settings;
-  const { busyCores, loadWindowSec } = loadSettingsOf(view.settings);
+  const { busyCores, loadWindowSec } = view.settings;
   if (view.operators.count('hot-region') >= hotRegionScheduleLimit) {
     notes(() => 'as many hot regions are on their way as hotRegionScheduleLimit allows');
     return undefined;
@@ -153,7 +152,7 @@ function isReady(replica: LoadedReplica, { load, source, targets, view }: Scene)
   const { leader, neverMerges, region } = replica.region;
   if (!load.isSettled(region.id, source.store.id, isLeader)) return false;
   const leading = isLeader ? source : targets.find(({ store }) => store.id === leader?.storeId);
-  if (leading === undefined || !loadSettingsOf(view.settings).splitByLoad) return true;
+  if (leading === undefined || !view.settings.splitByLoad) return true;
   if (load.coresOf(region.id, leading.store.id, true) <= mostLeaderCores(leading)) return true;
   if (load.isSampling(region)) return false;
   return isLeader || !leading.isFarAbove || neverMerges === true || load.splitOf(region)?.type !== 'split';
@@ -214,7 +213,7 @@ function mayTake({ store }: LoadedStore, { isLeader, region }: LoadedReplica, so
 }
 
 function isWorthSplitting(replica: LoadedReplica, scene: Scene): boolean {
-  const { busyCores, splitByLoad } = loadSettingsOf(scene.view.settings);
+  const { busyCores, splitByLoad } = scene.view.settings;
   if (!splitByLoad || !replica.isLeader || replica.region.neverMerges === true) return false;
   if (!scene.source.isFarAbove) return false;
   if (replica.cores < leastSplitShare * Math.max(scene.source.evenCores, busyCores)) return false;

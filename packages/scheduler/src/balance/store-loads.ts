@@ -2,7 +2,6 @@ import { metapb } from '@flotilla/protocol';
 import type { OperatorStep } from '@flotilla/scheduler-client';
 import { placesAfter } from '../operator/influence-ledger.ts';
 import type { OperatorPlan } from '../operator/operator-plan.ts';
-import { loadSettingsOf } from '../settings/placement-settings.ts';
 import { idleCores } from '../view/cluster-load.ts';
 import type { ClusterView, LoadView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
@@ -66,7 +65,7 @@ export function loadedStores(view: ClusterView, load: LoadView): ReadonlyMap<num
     const sum = namespaces.get(store.namespace) ?? { cores: 0, weight: 0 };
     namespaces.set(store.namespace, { cores: sum.cores + cores, weight: sum.weight + weightOf(store) });
   }
-  const { busyCores } = loadSettingsOf(view.settings);
+  const { busyCores } = view.settings;
   const loaded = new Map<number, LoadedStore>();
   for (const { cores, replicas, store } of sums.values()) {
     const all = namespaces.get(store.namespace) ?? { cores, weight: weightOf(store) };

@@ -2,7 +2,6 @@ import { describeCores } from '@flotilla/scheduler-client';
 import { splitObstacleOf } from '../balance/hot-spots.ts';
 import { describeStoreLoad } from '../balance/spread-load.ts';
 import { loadedStores } from '../balance/store-loads.ts';
-import { loadSettingsOf } from '../settings/placement-settings.ts';
 import type { ClusterView, LoadView } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 
@@ -11,9 +10,7 @@ export function explainLoad(region: RegionView, view: ClusterView): string[] {
   const { load, settings } = view;
   const { id, peers } = region.region;
   if (load === undefined) {
-    const why = loadSettingsOf(settings).balanceByLoad
-      ? 'not every store reports its load'
-      : 'the setting balanceByLoad is off';
+    const why = settings.balanceByLoad ? 'not every store reports its load' : 'the setting balanceByLoad is off';
     return [`regions are balanced by bytes, as ${why}`, `the region is ${view.heat.isHot(id) ? 'hot' : 'not hot'}`];
   }
   const stores = loadedStores(view, load);
@@ -29,7 +26,7 @@ export function explainLoad(region: RegionView, view: ClusterView): string[] {
   });
   if (notes.length === 0) return ['the region has no noticeable load'];
   if (!load.isLasting)
-    notes.push(`no store has been busy for ${loadSettingsOf(settings).loadWindowSec} s, so nothing moves for its load`);
+    notes.push(`no store has been busy for ${settings.loadWindowSec} s, so nothing moves for its load`);
   return [...notes, explainSplit(region, stores.size === 1, view, load)];
 }
 

@@ -70,17 +70,10 @@ const rules = {
 /** The name of a setting. */
 export type SettingName = keyof typeof rules;
 
-type AllSettings = {
+/** How regions are placed; sizes in MiB, times in seconds. `settingTable` says what each is for. */
+export type PlacementSettings = {
   readonly [Name in SettingName]: (typeof rules)[Name] extends Rule<infer Value> ? Value : never;
 };
-
-/** The settings of balance by load. */
-export type LoadSettings = Pick<AllSettings, 'balanceByLoad' | 'splitByLoad' | 'busyCores' | 'loadWindowSec'>;
-
-/** How regions are placed; sizes in MiB, times in seconds. `settingTable` says what each is for. Programs of release 0.4 make them without the `LaterSettings`. */
-export type PlacementSettings = Omit<AllSettings, keyof LaterSettings> & Partial<LaterSettings>;
-
-type LaterSettings = LoadSettings & Pick<AllSettings, 'versionLifetimeSec'>;
 
 /** One line of the table of settings. */
 export interface SettingEntry {
@@ -98,16 +91,6 @@ export const settingTable: readonly SettingEntry[] = (Object.keys(rules) as Sett
 export const defaultPlacementSettings = Object.freeze(
   Object.fromEntries(settingTable.map((entry) => [entry.name, entry.default])),
 ) as PlacementSettings;
-
-/** The settings of balance by load, with the default for each that is missing. */
-export function loadSettingsOf(settings: PlacementSettings): LoadSettings {
-  return {
-    balanceByLoad: settings.balanceByLoad ?? rules.balanceByLoad.default,
-    splitByLoad: settings.splitByLoad ?? rules.splitByLoad.default,
-    busyCores: settings.busyCores ?? rules.busyCores.default,
-    loadWindowSec: settings.loadWindowSec ?? rules.loadWindowSec.default,
-  };
-}
 
 /**
  * Puts changes into settings.

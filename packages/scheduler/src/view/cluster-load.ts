@@ -5,7 +5,7 @@
 // The rate of CPU time to cost is a median, which a compaction or a snapshot does not change. `copying-stores.ts` deals with long copying.
 import type { metapb, schedulerpb } from '@flotilla/protocol';
 import type { Clock } from '@flotilla/runtime';
-import { loadSettingsOf, type PlacementSettings } from '../settings/placement-settings.ts';
+import type { PlacementSettings } from '../settings/placement-settings.ts';
 import type { LoadView } from './cluster-view.ts';
 import { CopyingStores, type Effort } from './copying-stores.ts';
 import { findSplitKey, type LoadSplit } from './load-split.ts';
@@ -210,7 +210,7 @@ export class ClusterLoad implements LoadView {
   }
 
   get #windowMs(): number {
-    return loadSettingsOf(this.#settings()).loadWindowSec * 1000;
+    return this.#settings().loadWindowSec * 1000;
   }
 
   get #affordableShare(): number {
@@ -230,7 +230,7 @@ export class ClusterLoad implements LoadView {
 
   /** Returns the store's rate of CPU time to cost. */
   #observeStore(storeId: number, load: schedulerpb.StoreLoad, nowMs: number): number {
-    const { busyCores } = loadSettingsOf(this.#settings());
+    const { busyCores } = this.#settings();
     const micros = 1000 * load.intervalMs;
     const counted = load.cost / micros;
     const listed = (load.cost - load.unlistedCost) / micros;
@@ -278,7 +278,7 @@ export class ClusterLoad implements LoadView {
     region.replicas.set(storeId, { isLeader, cores: mean, coveredMs, sinceMs, arrivedAtMs, expiresAtMs });
     if (!isLeader) return;
     region.leaderCores = mean;
-    if (mean >= warmShare * loadSettingsOf(this.#settings()).busyCores) this.#noteWarm(regionId);
+    if (mean >= warmShare * this.#settings().busyCores) this.#noteWarm(regionId);
     region.split = undefined;
     region.sampled.push({ samples, partings: partings?.samples ?? [], intervalMs });
     const keptMs = 2 * sampledShare * this.#windowMs;

@@ -1,6 +1,7 @@
 import type { Random } from '@flotilla/runtime';
-import { RegisterClient, TestCluster, type TestNode } from '@flotilla/test-harness';
+import { TestCluster, type TestNode } from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
+import { RegisterClient } from './register-client.ts';
 
 /** One round of trouble; what it breaks is mended by `calm`. */
 async function disturb(cluster: TestCluster, random: Random): Promise<void> {

@@ -1,7 +1,8 @@
 import { eraftpb, metapb } from '@flotilla/protocol';
 import type { Random } from '@flotilla/runtime';
-import { changePeerCommand, headerOf, RegisterClient, TestCluster, type TestNode } from '@flotilla/test-harness';
+import { changePeerCommand, headerOf, TestCluster, type TestNode } from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
+import { RegisterClient } from './register-client.ts';
 
 /** Orders one change of membership, unless one is under way: between two and five replicas. */
 function changeMembers(cluster: TestCluster, random: Random): void {

@@ -17,9 +17,9 @@ export const clientMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'client/region-call',
-        find: 'reportUnknownOutcome(request);\n                if (!request.isWrite && isTooLarge(outcome.cause)) {',
+        find: 'request.onUnknownOutcome?.();\n                if (!request.isWrite && isTooLarge(outcome.cause)) {',
         replace:
-          'reportUnknownOutcome(request); return later(brokenError(request, storeId, deadline, outcome.cause)); {',
+          'request.onUnknownOutcome?.(); return later(brokenError(request, storeId, deadline, outcome.cause)); {',
       },
     ],
   },

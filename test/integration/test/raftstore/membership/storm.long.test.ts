@@ -4,12 +4,12 @@ import {
   changePeerCommand,
   changePeersCommand,
   headerOf,
-  RegisterClient,
   TestCluster,
   type TestNode,
   transferLeaderCommand,
 } from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
+import { RegisterClient } from '../register-client.ts';
 import { changes } from './members.ts';
 
 const { DemotingVoter, IncomingVoter, Learner, Voter } = metapb.PeerRole;

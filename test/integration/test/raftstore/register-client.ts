@@ -1,6 +1,5 @@
 import type { errorpb } from '@flotilla/protocol';
-import { errorOf, getCommand, headerOf, putCommand } from './command.ts';
-import type { TestCluster, TestNode } from './test-cluster.ts';
+import { errorOf, getCommand, headerOf, putCommand, type TestCluster, type TestNode } from '@flotilla/test-harness';
 
 /** How an operation ended for its client. */
 type Outcome = 'ok' | 'noEffect' | 'unknown';
