@@ -1,5 +1,5 @@
 import type { Runtime } from '@flotilla/runtime';
-import { GrpcSchedulerClient, isSchedulerError, OperatorClient } from '@flotilla/scheduler-client';
+import { GrpcSchedulerClient, isSchedulerError, OperatorClient, refuseOlderCluster } from '@flotilla/scheduler-client';
 import type { ClusterConnection } from './cluster-connection.ts';
 import { type GlobalOptions, noSchedulerError } from './command-context.ts';
 import { connectionOver } from './connection-over.ts';
@@ -19,6 +19,10 @@ export async function connectCluster(
   const target = { endpoints: scheduler.split(','), runtime, config };
   const schedulerClient = await GrpcSchedulerClient.connect({ ...target, signal }).catch((cause: unknown) => {
     throw isSchedulerError(cause, 'unavailable') ? noSchedulerError(options, cause) : cause;
+  });
+  await refuseOlderCluster(schedulerClient, signal).catch(async (error: unknown) => {
+    await schedulerClient.close();
+    throw error;
   });
   return connectionOver(
     { schedulerClient, runtime },

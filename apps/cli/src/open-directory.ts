@@ -3,7 +3,7 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasHolder, type OpenedDirectory, openSharedDirectory, ownerOtherThanRoot } from '@flotilla/embedded/shared';
-import { isDirectoryLocked, nodeFormats } from '@flotilla/engine';
+import { firstServedFormat, isDirectoryLocked } from '@flotilla/engine';
 import { hasCode, poll, retryPolicies, silentLogger } from '@flotilla/runtime';
 import { identifyDirectory } from './check/data-directory.ts';
 import { type CommandContext, CommandError } from './command-context.ts';
@@ -60,7 +60,7 @@ async function checkHolding(given: string): Promise<void> {
       hint: '`flotilla check` tells what it holds',
     });
   }
-  if (marker.format < nodeFormats.latest) {
+  if (marker.format < firstServedFormat) {
     throw new CommandError(
       `${path} has the format of an earlier version, which this command would convert`,
       exitCode.notDone,

@@ -1,10 +1,10 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { hasFormerMarker, keepNodeDirectoryPrivate, unfinishedRestoreOf } from '@flotilla/engine';
+import { firstServedFormat, hasFormerMarker, keepNodeDirectoryPrivate, unfinishedRestoreOf } from '@flotilla/engine';
 import { makeWritable } from '@flotilla/program';
 import { removeDrafts } from '@flotilla/runtime';
-import { type DirectoryIdentity, formatVersion, type Marker, readMarker, updateMarker } from './marker.ts';
+import { type DirectoryIdentity, type Marker, readMarker, updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
 
 /**
@@ -64,7 +64,7 @@ export async function openDataDirectory(dataDir: string): Promise<DataDirectory>
  * @throws {NodeError} as `openDataDirectory` does.
  */
 export function inspectDataDirectory(dataDir: string): Promise<DataDirectory> {
-  return findDataDirectory(dataDir, async (path) => ({ format: formatVersion, isEmbedded: hasFormerMarker(path) }));
+  return findDataDirectory(dataDir, async (path) => ({ format: firstServedFormat, isEmbedded: hasFormerMarker(path) }));
 }
 
 async function findDataDirectory(
@@ -126,5 +126,5 @@ async function writeFirstMarker(path: string): Promise<Marker> {
     );
   }
   await updateMarker(path, {});
-  return { format: formatVersion };
+  return { format: firstServedFormat };
 }

@@ -1,12 +1,10 @@
-import { rm } from 'node:fs/promises';
 import {
   checkDatabaseMark,
-  copyLevelLog,
   databaseMarkKey,
   type Engine,
   LogEngine,
+  migrateDirectory,
   NodeLogDisk,
-  nodeFormats,
   openClassicLevelEngine,
 } from '@flotilla/engine';
 import { RunRecord } from '@flotilla/program';
@@ -14,7 +12,6 @@ import type { Runtime } from '@flotilla/runtime';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { DataDirectory } from './data-directory.ts';
 import { toPartError } from './healing/damage-of-error.ts';
-import { updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
 
 /** Twice the engine's default. Transactions keep old versions, and LevelDB rewrites many of them after every fourth full buffer. */
@@ -50,7 +47,9 @@ export async function openDatabases(
       throw nameOpenFailure(directory, error);
     }
   };
-  if (directory.marker.format < nodeFormats.firstChecked) await upgradeMarker(directory, mayBeNew);
+  await migrateDirectory(directory.path, clock).catch((error: unknown) => {
+    throw nameOpenFailure(directory, error);
+  });
   const record = new RunRecord(directory.runRecordPath, runtime);
   cleanup.push('the record of the run', () => record.close());
   const kv = await open('kv', () =>
@@ -64,31 +63,8 @@ export async function openDatabases(
     }),
   );
   await record.begin();
-  const raft = await open('raft', async () => {
-    const { formerLogPath, logPath, marker } = directory;
-    const logDisk = new NodeLogDisk(logPath, clock);
-    if (marker.hasFormerLog === true) {
-      await copyLevelLog(formerLogPath, logDisk, mayBeNew);
-      // From now on the copy counts.
-      await updateMarker(directory.path, { hasFormerLog: undefined });
-    }
-    await rm(formerLogPath, { recursive: true, force: true });
-    return new LogEngine(logDisk);
-  });
+  const raft = await open('raft', async () => new LogEngine(new NodeLogDisk(directory.logPath, clock)));
   return { kv, raft };
-}
-
-/**
- * Brings the marker to the first format with checksums, so that earlier versions refuse the directory before its values get theirs. The
- * database is open meanwhile, as those versions open it, because only its lock shows that none of them runs here.
- */
-async function upgradeMarker(directory: DataDirectory, mayBeNew: boolean): Promise<void> {
-  try {
-    const engine = await openClassicLevelEngine({ path: directory.kvPath, createIfMissing: mayBeNew, exclusive: true });
-    await updateMarker(directory.path, {}).finally(() => engine.close());
-  } catch (error) {
-    throw nameOpenFailure(directory, error);
-  }
 }
 
 /** Names why a store's databases cannot be opened or locked. */

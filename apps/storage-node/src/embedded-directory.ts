@@ -1,6 +1,6 @@
 // What a node does at its first start on a directory that `open()` has written.
 import { resolve } from 'node:path';
-import { hasFormerMarker, takeOverDirectory } from '@flotilla/engine';
+import { hasFormerMarker, migrateDirectory } from '@flotilla/engine';
 import type { Clock } from '@flotilla/runtime';
 import type { SchedulerCore } from '@flotilla/scheduler';
 import type { StorageNodeConfig } from './config.ts';
@@ -11,7 +11,7 @@ import { NodeError, toNodeError } from './node-error.ts';
 export async function takeOverEmbedded(dataDir: string, clock: Clock): Promise<void> {
   const path = resolve(dataDir);
   if (!hasFormerMarker(path)) return;
-  await takeOverDirectory(path, clock).catch((cause: unknown) => {
+  await migrateDirectory(path, clock).catch((cause: unknown) => {
     throw toNodeError(`cannot take over the directory ${path} of open()`, cause);
   });
 }

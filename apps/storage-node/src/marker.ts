@@ -1,16 +1,10 @@
 import { join } from 'node:path';
-import { nodeFormats, parsePlainMarker } from '@flotilla/engine';
+import { firstServedFormat, nodeFormats, parsePlainMarker } from '@flotilla/engine';
 import { reasonOf } from '@flotilla/program';
 import { readCheckedFile, Semaphore, writeCheckedFile } from '@flotilla/runtime';
 import type { RenewalRecord } from '@flotilla/server';
 import { NodeError } from './node-error.ts';
 
-/**
- * 5: transactions' keys may have their newest version in their head, and the others in the family `history`.
- * 4: values in the databases, the marker and `MEMBERS` have checksums. 3 had none. 2 had the raft logs in a LevelDB database. 2 and 3
- * become 4 when they are opened, and 4 becomes 5 when all nodes are upgraded. In 1 users' keys stood without their prefix, where nobody would look for them.
- */
-export const formatVersion: number = nodeFormats.latest;
 const levelLogVersion = nodeFormats.oldest;
 
 /** Whose a directory is. */
@@ -73,8 +67,8 @@ export async function readMarker(directory: string): Promise<{ marker: Marker; i
     );
   }
   const marker = file.record as unknown as Marker;
-  if (marker.format < nodeFormats.oldest || marker.format > formatVersion) {
-    const message = `${directory} is of format ${marker.format}; this version reads format ${formatVersion}`;
+  if (marker.format < nodeFormats.oldest || marker.format > nodeFormats.latest) {
+    const message = `${directory} is of format ${marker.format}; this version reads format ${nodeFormats.latest}`;
     throw new NodeError('otherVersion', message);
   }
   const { isFromCopy } = file;
@@ -85,16 +79,16 @@ export async function readMarker(directory: string): Promise<{ marker: Marker; i
 const markerLocks = new Semaphore<string>(1);
 
 /**
- * Changes the marker durably. A new marker gets the latest format, and one without a checksum the first format with one. The format
- * never falls. The caller holds the lock of the kv database.
+ * Changes the marker durably. It gets at least the first format that is served, and its format never
+ * falls. The caller holds the lock of the kv database.
  */
 export function updateMarker(directory: string, changes: Partial<Marker>): Promise<void> {
   return markerLocks.run(directory, () => writeMarker(directory, changes));
 }
 
 async function writeMarker(directory: string, changes: Partial<Marker>): Promise<void> {
-  const found = (await readMarker(directory))?.marker ?? { format: formatVersion };
-  const format = Math.max(found.format, nodeFormats.firstChecked, changes.format ?? 0);
+  const found = (await readMarker(directory))?.marker;
+  const format = Math.max(found?.format ?? 0, firstServedFormat, changes.format ?? 0);
   try {
     await writeCheckedFile(markerPath(directory), { ...found, ...changes, format });
   } catch (cause) {

@@ -15,7 +15,7 @@ import { type ExitCode, exitCode } from './exit-code.ts';
  * - `otherCluster`: the data directory belongs to another cluster, or to a second cluster at the address of the first.
  * - `outdatedDirectory`: another process runs this store, or the directory is an old copy. Start with an empty data directory.
  * - `storeRemoved`: the store was removed from the cluster. Start with an empty data directory.
- * - `otherVersion`: the data directory has a format that this version does not open.
+ * - `otherVersion`: the data directory has a format that this version does not open, or the cluster has nodes that are too old.
  */
 export type NodeErrorCode =
   | 'directoryInUse'
@@ -67,6 +67,7 @@ const meaningOfCode: Readonly<Record<string, NodeErrorCode>> = {
   clusterMismatch: 'otherCluster',
   clusterIdMismatch: 'otherCluster',
   diskFailure: 'directoryNotWritable',
+  unsupported: 'otherVersion',
   storeOutdated: 'outdatedDirectory',
   storeTombstone: 'storeRemoved',
 };

@@ -1,13 +1,13 @@
 // The first start on a directory may change it for good: it converts an earlier format, which earlier versions then refuse, or it founds a
 // cluster. So whatever would make that start fail later is tried first, as far as that is possible without the databases.
 import { existsSync } from 'node:fs';
+import { nodeFormats } from '@flotilla/engine';
 import { metapb } from '@flotilla/protocol';
 import { Deadline, type Runtime } from '@flotilla/runtime';
-import { GrpcSchedulerClient, isSchedulerError, SchedulerError } from '@flotilla/scheduler-client';
+import { GrpcSchedulerClient, isSchedulerError, refuseOlderCluster, SchedulerError } from '@flotilla/scheduler-client';
 import { defaultServerConfig, type RememberedMembers, startGrpcServer } from '@flotilla/server';
 import type { StorageNodeConfig } from './config.ts';
 import { checkCluster, type DataDirectory } from './data-directory.ts';
-import { formatVersion } from './marker.ts';
 import { NodeError, toNodeError } from './node-error.ts';
 import { hasOwnPort, knownEndpoints, noWayToCluster } from './scheduler-link.ts';
 
@@ -28,7 +28,7 @@ const askClusterMs = 3_000;
 export async function checkFirstStart(start: CheckedStart): Promise<void> {
   const { config, directory, members } = start;
   const { clusterId, format, isEmbedded } = directory.marker;
-  if (format === formatVersion && clusterId !== undefined && isEmbedded !== true) return;
+  if (format === nodeFormats.latest && clusterId !== undefined && isEmbedded !== true) return;
   if (isEmbedded === true && config.etcdSnapshot !== undefined) throw lateSnapshot();
   const endpoints = knownEndpoints(config, members);
   const hasMember = config.scheduler === undefined && existsSync(directory.schedulerPath);
@@ -65,6 +65,7 @@ async function askCluster(start: CheckedStart, endpoints: readonly string[], has
     client = await GrpcSchedulerClient.connect({ endpoints, runtime, signal, isOfNode: true });
     if (hasMember && client.clusterId !== clusterId) return;
     checkCluster(directory, client.clusterId);
+    await refuseOlderCluster(client, signal, storeId);
     if ((await client.getStore(storeId, signal))?.state === metapb.StoreState.Tombstone) {
       throw new SchedulerError('storeTombstone', `store ${storeId} was removed from the cluster for good`);
     }

@@ -2,7 +2,7 @@ import type { ArchiveSupervisor } from '@flotilla/archive/supervisor';
 import { createMachineClient } from '@flotilla/client';
 import type { StoreHistory } from '@flotilla/console';
 import { createCoordinationMachine, followAccess, machineRange, recordsOfDump } from '@flotilla/coordination/machine';
-import { dataRange, nodeFormats } from '@flotilla/engine';
+import { dataRange, firstServedFormat } from '@flotilla/engine';
 import { type ClientPorts, createEtcdServer, readSnapshot } from '@flotilla/etcd-server';
 import { type flotillapb, metapb } from '@flotilla/protocol';
 import { type FirstData, openRaftStore, type RaftStore, type RaftStoreConfig } from '@flotilla/raftstore';
@@ -135,8 +135,8 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   const labels = labelsOfNode(config.label);
   const startTimeMs = runtime.clock.wallMs();
   const { promise: failed, resolve: fail } = Promise.withResolvers<Error>();
-  // The databases have been given checksums since the marker was read.
-  let format = Math.max(parts.directory.marker.format, nodeFormats.firstChecked);
+  // The directory may have been migrated since the marker was read.
+  let format = Math.max(parts.directory.marker.format, firstServedFormat);
   const mark = async (later: number): Promise<void> => {
     await updateMarker(parts.directory.path, { format: later });
     format = later;

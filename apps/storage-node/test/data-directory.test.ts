@@ -26,12 +26,12 @@ test('makes a directory, marks it, and finds it again', async () => {
 });
 
 test('a marker keeps its format until it is given a later one, also beside other changes', async () => {
-  await writeCheckedFile(join(root, 'FLOTILLA'), { format: 4 });
+  await writeCheckedFile(join(root, 'FLOTILLA'), { format: 5 });
   await updateMarker(root, { clusterId: 5 });
-  expect((await readMarker(root))?.marker).toEqual({ format: 4, clusterId: 5 });
-  await Promise.all([updateMarker(root, { format: 5 }), updateMarker(root, { storeId: 2 })]);
-  await updateMarker(root, { format: 4 });
-  expect((await readMarker(root))?.marker).toEqual({ format: 5, clusterId: 5, storeId: 2 });
+  expect((await readMarker(root))?.marker).toEqual({ format: 5, clusterId: 5 });
+  await Promise.all([updateMarker(root, { format: 6 }), updateMarker(root, { storeId: 2 })]);
+  await updateMarker(root, { format: 5 });
+  expect((await readMarker(root))?.marker).toEqual({ format: 6, clusterId: 5, storeId: 2 });
 });
 
 test('removes the drafts that a crash has left, and no file of the user', async () => {
@@ -62,7 +62,7 @@ test('refuses another format', async () => {
   await expect(openDataDirectory(root)).rejects.toMatchObject({
     code: 'otherVersion',
     exitCode: 78,
-    message: `${root} is of format 9; this version reads format 5`,
+    message: `${root} is of format 9; this version reads format 6`,
   });
 });
 

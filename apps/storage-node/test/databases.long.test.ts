@@ -97,7 +97,7 @@ describe('a directory whose raft logs are in a LevelDB database', () => {
     await cleanup.run();
     // What an earlier version refuses.
     expect(await readFile(join(root, 'FLOTILLA'), 'utf8')).toMatch(
-      /^\{"format":4,"clusterId":5,"storeId":1,"checksum"/,
+      /^\{"format":5,"clusterId":5,"storeId":1,"checksum"/,
     );
     expect(existsSync(join(root, 'raft'))).toBe(false);
   }
@@ -172,5 +172,5 @@ test.for(samples)('a node takes over the directory of $release', async ({ releas
   const transactions = createTransactionClient({ ...node.clientParts, encoding: 'text' });
   cleanup.push('the transactions', () => transactions.close());
   if (orders > 0) expect(await transactions.collection('orders').count()).toBe(orders);
-  expect(await marker()).toMatchObject({ format: 5, clusterId, storeId });
+  expect(await marker()).toMatchObject({ format: 6, clusterId, storeId });
 });

@@ -2,7 +2,6 @@
 import { type CallOptions, resolveRawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import { flotillapb, type kvrpcpb, type MethodDefinition } from '@flotilla/protocol';
-import { firstVersionOf, isUnimplemented, releaseOf } from '@flotilla/scheduler-client';
 import { archiveRecordKey } from './archive-record.ts';
 import { type ArchiveSettings, keepTooShort } from './archive-settings.ts';
 import { BackupError, type BackupErrorCode } from './backup-error.ts';
@@ -85,19 +84,10 @@ export class ArchiveCalls implements Disposable {
     options: CallOptions,
   ): Promise<flotillapb.ArchiveStatus | undefined> {
     const request = { name, key: archiveRecordKey, isWrite: false, readPreference: 'leader', method, build } as const;
-    const { response } = await this.#routing.caller.call(request, options).catch((error: unknown) => {
-      throw isUnimplemented(error) ? earlierReleaseError(error) : error;
-    });
+    const { response } = await this.#routing.caller.call(request, options);
     if (response.errorCode !== '') throw new BackupError(response.errorCode as BackupErrorCode, response.error);
     return response.status;
   }
-}
-
-/** The refusal of a cluster that has a node from before archives. */
-export function earlierReleaseError(cause?: unknown): BackupError {
-  const release = releaseOf(firstVersionOf('archive'));
-  const text = `an archive needs release ${release} on every node; flotilla status shows their releases`;
-  return new BackupError('invalidSetting', text, { cause });
 }
 
 /** The answer to a call of `flotillapb.Archives` that does `work`. */

@@ -4,8 +4,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { errorpb, flotillapb } from '@flotilla/protocol';
 import type { RaftStore } from '@flotilla/raftstore';
 import { Deadline, type Runtime, Semaphore, type TimerHandle } from '@flotilla/runtime';
-import { clusterVersionOf, firstVersionOf, type SchedulerClient } from '@flotilla/scheduler-client';
-import { answerOf, earlierReleaseError, type StartOptions } from './archive-calls.ts';
+import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { answerOf, type StartOptions } from './archive-calls.ts';
 import { ArchiveHandover, type HandoverOptions } from './archive-handover.ts';
 import { completedSettings, orderOf, settingsOf } from './archive-order.ts';
 import { type ArchiveSettings, checkedRemoteSettings, checkedSettings } from './archive-settings.ts';
@@ -187,10 +187,6 @@ export class ArchiveSupervisor {
         'archiveInUse',
         `the cluster writes to the archive ${record.order.url}; stop that one first`,
       );
-    }
-    const needed = firstVersionOf('archive');
-    if (clusterVersionOf(await this.#options.schedulerClient.getAllStores()) < needed) {
-      throw earlierReleaseError();
     }
     const running = this.#writer;
     const isSame = isDeepStrictEqual(

@@ -42,7 +42,6 @@ export class GrpcStoreChannels implements StoreChannels {
   readonly #doubted = new Set<number>();
   readonly #closing = new AbortController();
   #listing: Listing | undefined;
-  #connectionChanges = 0;
 
   constructor(
     scheduler: Pick<SchedulerClient, 'clusterId' | 'getStore' | 'links'>,
@@ -54,10 +53,6 @@ export class GrpcStoreChannels implements StoreChannels {
     this.#config = config;
     this.#runtime = { ...runtime, links: runtime.links ?? scheduler.links };
     this.#local = local;
-  }
-
-  get connectionChanges(): number {
-    return this.#connectionChanges + (this.#local?.connectionChanges ?? 0);
   }
 
   async attempt<Request, Response>(
@@ -208,13 +203,8 @@ export class GrpcStoreChannels implements StoreChannels {
     const { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs } = this.#config;
     const { clusterId } = this.#scheduler;
     const patience = { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs };
-    const onChange = (event: 'connected' | 'lost'): void => {
-      // A client's first connections replace none.
-      if (event === 'lost' || this.#connectionChanges > 0) this.#connectionChanges += 1;
-    };
-    if (former !== undefined) onChange('lost');
     const runtime = this.#runtime;
-    const connection = new Connection({ address, clusterId, ...patience, onChange, runtime });
+    const connection = new Connection({ address, clusterId, ...patience, runtime });
     const commands = new CommandStream(connection, runtime, connectTimeoutMs);
     const channel: Channel = { connection, clusterId, commands, follows: new FollowStream(connection, runtime.timers) };
     this.#channels.set(storeId, channel);

@@ -26,8 +26,6 @@ export interface LocalStore {
   readonly isAlone?: boolean | undefined;
   /** Whether a timestamp was given to a process that is known to be dead, so that nobody need wait for what that process has begun. */
   readonly isOfDeadProcess?: ((timestamp: bigint) => boolean) | undefined;
-  /** Rises whenever the process that answers for the store may have changed, as the holder of a shared directory does. */
-  readonly connectionChanges?: number | undefined;
   /**
    * Answers a request of the method at `path` as the store's server would; `undefined` when that method has to go through the
    * server. Rejects with an error whose `code` is `invalidArgument` for a request that is out of its limits, and `notSent` for one that

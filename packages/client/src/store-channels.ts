@@ -61,8 +61,6 @@ export interface OpenCommands<Pending = unknown> {
 
 /** How requests reach stores. */
 export interface StoreChannels {
-  /** Rises whenever a connection to a store is lost, or made after such a loss. Another program may then answer for that store. */
-  readonly connectionChanges?: number | undefined;
   /** Sends one request once. Never rejects. `timeoutMs` bounds the time from sending to the answer. */
   attempt<Request, Response>(
     storeId: number,

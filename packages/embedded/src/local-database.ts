@@ -15,7 +15,7 @@ import {
 } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { Predecessors } from '@flotilla/server';
-import { type LocalNode, openLocalNode } from '@flotilla/server/local-node';
+import { type LocalNode, type LocalNodeOptions, openLocalNode } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
 import { awaitFirstLeaders } from './first-leaders.ts';
@@ -49,15 +49,19 @@ export interface LocalDatabase {
   close(options?: CloseOptions): Promise<void>;
 }
 
+type LocalUse = Pick<LocalNodeOptions, 'catchesUp' | 'mayMark' | 'servesOnlyThisProcess'> & {
+  readonly clientName?: string | undefined;
+};
+
 /**
  * Starts a cluster of one inside this process, in a directory or in memory. A `versionLifetimeMs` becomes its scheduler's setting.
  * With `servesOnlyThisProcess` nobody waits for what earlier such processes have left. With `catchesUp` the caller tells `upkeep` of the
- * opening and of the close. `clientName` names the clients in this process.
+ * opening and of the close. `clientName` names the clients in this process. A directory of release 0.8 keeps its format until `mayMark` holds.
  */
 export async function openLocalDatabase(
   directory: string | undefined,
   versionLifetimeMs?: number,
-  { catchesUp = false, clientName = '', servesOnlyThisProcess = false } = {},
+  { clientName = '', ...use }: LocalUse = {},
 ): Promise<LocalDatabase> {
   const runtime = createSystemRuntime({ logger: silentLogger, unref: true, clientName });
   let shortRuns: LocalNode['shortRuns'];
@@ -65,7 +69,7 @@ export async function openLocalDatabase(
   const storeConfig = { maxKeyBytes: maxRecordKeyBytes };
   const node = await keepingAlive(
     runtime,
-    openLocalNode({ runtime, dataDirectory: directory, catchesUp, machines, servesOnlyThisProcess, storeConfig }),
+    openLocalNode({ ...use, runtime, dataDirectory: directory, machines, storeConfig }),
   );
   shortRuns = node.shortRuns;
   const { kvEngine, predecessors, schedulerClient, store } = node;

@@ -17,10 +17,13 @@ export interface DirectoryFormats {
   readonly latest: number;
 }
 
-/** The directory of a storage node, which `open()` writes too. */
-export const nodeFormats: DirectoryFormats = { markerName: 'FLOTILLA', oldest: 2, firstChecked: 4, latest: 5 };
+/** The directory of a storage node, which `open()` writes too. `directory-migrations.ts` has the table of its formats. */
+export const nodeFormats: DirectoryFormats = { markerName: 'FLOTILLA', oldest: 2, firstChecked: 4, latest: 6 };
 
-/** The directory that earlier versions of `open()` wrote. It is read only to be taken over. */
+/** The format of release 0.8. A directory gets it when it is opened, and keeps it while its cluster has a node of that release. */
+export const firstServedFormat = 5;
+
+/** The directory that earlier versions of `open()` wrote. It is read only to be migrated. */
 export const embeddedFormats: DirectoryFormats = { markerName: 'COORDINATION', oldest: 1, firstChecked: 3, latest: 3 };
 
 /** A marker as it was read. */
@@ -60,6 +63,11 @@ export async function readDirectoryMarker(
   const spoiled = file.isFromCopy ? path : isCopyWhole ? undefined : `${path}.copy`;
   const reason = 'it is missing or does not match its checksum';
   return { format, fields, damage: spoiled === undefined ? undefined : damageOf(spoiled, reason) };
+}
+
+/** The format for a directory that is rewritten, so that it can still go back to release 0.8 if it could before. */
+export function servedFormatOf(marker: DirectoryMarker | undefined): number {
+  return Math.max(marker?.format ?? nodeFormats.latest, firstServedFormat);
 }
 
 /** Writes the marker durably, with the latest format unless another is given. */

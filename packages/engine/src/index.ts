@@ -15,12 +15,14 @@ export {
   type DirectoryFormats,
   type DirectoryMarker,
   embeddedFormats,
+  firstServedFormat,
   nodeFormats,
   parsePlainMarker,
   readDirectoryMarker,
+  servedFormatOf,
   writeDirectoryMarker,
 } from './directory-marker.ts';
-export { embeddedMarkerFields, hasFormerMarker, takeOverDirectory } from './directory-takeover.ts';
+export { embeddedMarkerFields, hasFormerMarker, migrateDirectory } from './directory-migrations.ts';
 export { DiskWait, DiskWork } from './disk-work.ts';
 export type {
   Engine,

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { nodeFormats } from './directory-marker.ts';
-import { hasFormerMarker } from './directory-takeover.ts';
+import { hasFormerMarker } from './directory-migrations.ts';
 
 /** The workplace, the file in it that exists while the database is being moved, and the note of a copy that has served no call yet. */
 export const restoreNames = { workplace: '.flotilla-restoring', moving: 'MOVING', unused: 'RESTORED' } as const;

@@ -1,6 +1,6 @@
 import { namingCaller, resolveRawClientConfig } from '@flotilla/client';
 import { createSystemRuntime, optionCheck, type Runtime, silentLogger } from '@flotilla/runtime';
-import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla/scheduler-client';
+import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient, refuseOlderCluster } from '@flotilla/scheduler-client';
 import { CertificateFiles, findUser } from '@flotilla/security';
 import { checkName, type NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
@@ -87,6 +87,10 @@ export async function connectOver(
     release();
     await schedulerClient.close();
   };
+  await refuseOlderCluster(schedulerClient, signal).catch(async (error: unknown) => {
+    await close();
+    throw error;
+  });
   return databaseOver(
     { runtime, schedulerClient },
     { maxWaitMs, timeoutMs, observe: options, schedulers: endpoints, close },

@@ -17,7 +17,7 @@ test('calls, watches and locks go on when the holder of a directory with a long 
   const directory = join(await temporaryDirectory(), 'long'.repeat(40));
   const holder = await share(directory);
   const [one, other] = await Promise.all([share(directory), share(directory)]);
-  for (const socket of process.platform === 'win32' ? [] : ['shared.sock', 'shared2.sock']) {
+  for (const socket of process.platform === 'win32' ? [] : ['shared2.sock']) {
     expect((await stat(join(directory, socket))).mode & 0o777).toBe(0o600);
   }
   const lock = await one.locks.acquire('job', { ttlMs: 60_000 });

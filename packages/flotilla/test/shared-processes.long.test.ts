@@ -1,13 +1,13 @@
-import { chmod, chown, mkdir, readdir, stat, writeFile } from 'node:fs/promises';
+import { chmod, chown, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { ProcessUnderTest } from '@flotilla/test-harness';
-import { expect, onTestFinished, test } from 'vitest';
-import { buildRelease, testedReleases, testedReleasesSince } from '../../../test/compat/src/released-build.ts';
+import { expect, onTestFinished, type TestContext, test } from 'vitest';
+import { buildPreviousRelease } from '../../../test/compat/src/released-build.ts';
 import { open } from '../src/index.ts';
 import { closedAfterTest, temporaryDirectory } from './databases.ts';
 
-// A shared directory beside the command line, processes of earlier releases, and processes of another user.
+// A shared directory beside the command line, processes of the previous release, and processes of another user.
 
 const built = (path: string) => fileURLToPath(new URL(`../dist/${path}`, import.meta.url));
 const patience = { timeoutMs: 60_000 };
@@ -116,64 +116,83 @@ test('flotilla console serves the pages, the data and the metrics of a directory
   if (process.platform !== 'win32') expect(await served.stop()).toMatchObject({ code: 0, errors: '' });
 });
 
-test.runIf(testedReleases.includes('0.4'))(
-  'release 0.4 opens a directory until that has had an index which it cannot keep',
-  async ({ skip }) => {
-    const release = await buildRelease('0.4');
-    if (release === undefined) return skip();
-    const directory = await temporaryDirectory();
-    const entry = join(release.root, 'packages/flotilla/dist/main/index.js');
-    const openAfter = async (name: string, each: boolean) => {
-      const db = await open(directory, patience);
-      await db.collection('issues').createIndex(name, { on: { path: 'tags', each }, ...patience });
-      await db.close();
-      return startProgram(entry, directory, 'await (await open(directory)).close(); process.exit();').ended;
-    };
-    expect(await openAfter('plain', false)).toMatchObject({ code: 0 });
-    const errors = expect.stringContaining('the database has format 3; this version reads format 2');
-    expect(await openAfter('byTag', true)).toMatchObject({ code: 1, errors });
-    const db = closedAfterTest(await open(directory, patience));
-    expect(await db.collection('issues').indexes()).toHaveLength(2);
-  },
-);
+const formatOf = async (directory: string) => JSON.parse(await readFile(join(directory, 'FLOTILLA'), 'utf8')).format;
 
-test.for(testedReleasesSince('0.4'))(
-  'a process of release %s is a client, takes over, and serves this version',
-  async (number, { skip }) => {
-    const release = await buildRelease(number);
-    if (release === undefined) return skip();
-    const directory = await temporaryDirectory();
-    const holder = await share(directory);
-    const earlier = startProgram(
-      join(release.root, 'packages/flotilla/dist/main/index.js'),
-      directory,
-      `const db = await open(directory, { shared: true, timeoutMs: 60_000 });
+async function previousEntry(context: TestContext): Promise<string> {
+  const { root } =
+    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.8');
+  return join(root, 'packages/flotilla/dist/main/index.js');
+}
+
+test('release 0.8 opens its directory after the command has, and no more after a program has', async (context) => {
+  const entry = await previousEntry(context);
+  const directory = await temporaryDirectory();
+  const body = "const db = await open(directory); await db.put('a', 'b'); await db.close(); process.exit();";
+  const runPrevious = () => startProgram(entry, directory, body).ended;
+  expect(await runPrevious()).toMatchObject({ code: 0 });
+  expect(await command(directory, 'get a')).toMatch(/^b/);
+  expect(await runPrevious()).toMatchObject({ code: 0 });
+  await (await open(directory, patience)).close();
+  expect(await runPrevious()).toMatchObject({ code: 1, errors: expect.stringContaining('the directory has format 6') });
+});
+
+test('a directory keeps its format while a process of release 0.8 may have to take it over', async (context) => {
+  const entry = await previousEntry(context);
+  const directory = await temporaryDirectory();
+  const startPrevious = async () => {
+    const body =
+      "await (await open(directory, { shared: true, timeoutMs: 60_000 })).put('a', 'b'); console.log('open');";
+    const program = startProgram(entry, directory, body);
+    await program.heard(/open/);
+    return program;
+  };
+  const first = await startPrevious();
+  const db = await share(directory);
+  await first.stop('SIGKILL');
+  await db.put('c', 'd');
+  const second = await startPrevious();
+  expect(await formatOf(directory)).toBe(5);
+  await second.stop('SIGKILL');
+  await expect.poll(() => formatOf(directory), { timeout: 60_000 }).toBe(6);
+});
+
+test('a process of release 0.8 is a client, takes over, and serves this version', async (context) => {
+  const directory = await temporaryDirectory();
+  const entry = await previousEntry(context);
+  const first = startProgram(entry, directory, "await open(directory, { shared: true }); console.log('open');");
+  await first.heard(/open/);
+  const holder = await share(directory);
+  await first.stop('SIGKILL');
+  await holder.get('first');
+  const earlier = startProgram(
+    entry,
+    directory,
+    `const db = await open(directory, { shared: true, timeoutMs: 60_000 });
     await db.locks.acquire('job', { ttlMs: 600_000 });
     for await (const { type, key, value } of db.collection('asked').watch()) {
       if (type === 'put') await db.put(key, value);
       console.log(key ?? type);
     }`,
-    );
-    await earlier.heard(/current/);
-    await holder.collection('asked').put('first', 'as a client');
-    await earlier.heard(/first/);
-    await holder.close();
+  );
+  await earlier.heard(/current/);
+  await holder.collection('asked').put('first', 'as a client');
+  await earlier.heard(/first/);
+  await holder.close();
 
-    const client = closedAfterTest(await open(directory, { shared: true, hold: false, ...patience }));
-    const watch = client.collection('asked').watch();
-    await watch.next();
-    await client.collection('asked').put('second', 'as the holder');
-    expect((await watch.next()).value).toMatchObject({ key: 'second' });
-    await watch.return?.();
-    await earlier.heard(/second/);
-    expect([await client.get('first'), await client.get('second')]).toEqual(['as a client', 'as the holder']);
-    expect(await client.locks.tryAcquire('job')).toBeUndefined();
-    await client.queue('mails').add('hello');
-    expect(await client.metrics()).toContain('flotilla_queue_jobs{queue="mails",state="waiting"} 1');
-    expect(await command(directory, 'get second')).toMatch(/^as the holder/);
-    await client.close();
-  },
-);
+  const client = closedAfterTest(await open(directory, { shared: true, hold: false, ...patience }));
+  const watch = client.collection('asked').watch();
+  await watch.next();
+  await client.collection('asked').put('second', 'as the holder');
+  expect((await watch.next()).value).toMatchObject({ key: 'second' });
+  await watch.return?.();
+  await earlier.heard(/second/);
+  expect([await client.get('first'), await client.get('second')]).toEqual(['as a client', 'as the holder']);
+  expect(await client.locks.tryAcquire('job')).toBeUndefined();
+  await client.queue('mails').add('hello');
+  expect(await client.metrics()).toContain('flotilla_queue_jobs{queue="mails",state="waiting"} 1');
+  expect(await command(directory, 'get second')).toMatch(/^as the holder/);
+  await client.close();
+});
 
 test.skipIf(process.geteuid?.() !== 0)("killed processes of root's do not lock the owner out", async () => {
   const user = 65_534;
@@ -211,8 +230,8 @@ test.skipIf(process.geteuid?.() !== 0)("killed processes of root's do not lock t
   for (const name of await readdir(directory, { recursive: true })) {
     expect({ name, uid: (await stat(join(directory, name))).uid }).toEqual({ name, uid: user });
   }
-  // As an earlier version of root's would have left it.
-  await chown(join(directory, 'shared.sock'), 0, 0);
+  // A socket of root's is left over.
+  await chown(join(directory, 'shared2.sock'), 0, 0);
   const restarted = startOwner();
   await restarted.heard(/run 3/);
   expect(await script.collection('runs').get('n')).toBe(3);

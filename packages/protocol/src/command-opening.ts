@@ -11,7 +11,7 @@ export const commandOpening: Uint8Array = Buffer.from('FLOTILLA-COMMANDS/1\n');
 export const callOpening: Uint8Array = Buffer.from('FLOTILLA-CALLS/1\n');
 
 /**
- * The same as `callOpening`, with a server whose answers have trailers and tell whether a call was begun. Releases up to 0.7 do not know this
- * opening, so their callers fall back to gRPC, which tells both.
+ * The same as `callOpening`, with a server whose answers have trailers and tell whether a call was begun. The ports of a cluster
+ * take calls only with this opening. Releases up to 0.7 do not know it.
  */
 export const wholeCallOpening: Uint8Array = Buffer.from('FLOTILLA-CALLS/2\n');

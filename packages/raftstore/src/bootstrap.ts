@@ -16,7 +16,7 @@ import {
 } from '@flotilla/engine';
 import { metapb, raft_serverpb } from '@flotilla/protocol';
 import { assert, type Runtime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { refuseOlderCluster, type SchedulerClient } from '@flotilla/scheduler-client';
 import { initialApplyState, initialRaftState } from './initial-state.ts';
 import { RaftStoreError } from './store-error.ts';
 import { StoreLineage } from './store-lineage.ts';
@@ -66,6 +66,7 @@ export interface BootstrappedStore {
  */
 export async function bootstrapStore(options: BootstrapOptions): Promise<BootstrappedStore> {
   const { client, kvEngine, runtime, signal } = options;
+  await refuseOlderCluster(client, signal, readStoreIdent(kvEngine)?.storeId);
   const ident = await identify(options);
   let prepared = readPrepareBootstrap(options.kvEngine);
   if (prepared === undefined && !(await client.isBootstrapped(signal))) {

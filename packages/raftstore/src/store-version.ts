@@ -14,6 +14,8 @@ export interface DirectoryFormat {
   readonly format: number;
   /** Marks the directory with a later format, durably. From then on earlier releases refuse the directory. */
   mark(format: number): Promise<void>;
+  /** Whether no program of an earlier release has to open the directory any more, as far as that does not follow from the stores. */
+  readonly mayMark?: (() => boolean) | undefined;
 }
 
 const latestFormat = directoryFormatOf(currentVersion);
@@ -53,7 +55,7 @@ export class StoreVersion {
    * @throws {SchedulerError}, and whatever `mark` throws.
    */
   async advance(signal?: AbortSignal): Promise<boolean> {
-    if (this.#directory === undefined || !this.isBehind) return false;
+    if (this.#directory === undefined || !this.isBehind || this.#directory.mayMark?.() === false) return false;
     const format = directoryFormatOf(reachableVersionOf(await this.#client.getAllStores(signal)));
     if (format <= this.#format || this.#isClosed) return false;
     this.#marking = this.#directory.mark(format);

@@ -142,16 +142,28 @@ export {
   currentVersion,
   directoryFormatOf,
   firstVersionOf,
-  lowestAdmittedVersion,
+  oldestVersion,
   reachableVersionOf,
   readyVersionOf,
   releaseOf,
-  usesHistoryFamily,
   type VersionFields,
   versionFieldsOf,
 } from './version/cluster-version.ts';
-export { ClusterVersionTracker, UnsupportedFeatureError } from './version/cluster-version-tracker.ts';
-export { featureRefusal, type LaggingStores, laggingStores } from './version/lagging-stores.ts';
-export { withConfirmedVersion, withLaterVersions } from './version/recorded-version.ts';
+export { ClusterVersionTracker } from './version/cluster-version-tracker.ts';
+export {
+  featureRefusal,
+  type LaggingStores,
+  laggingStores,
+  olderClientRefusal,
+  refuseOlderCluster,
+  UnsupportedFeatureError,
+  versionRefusal,
+} from './version/lagging-stores.ts';
+export {
+  checkStoreVersion,
+  olderStoreRefusal,
+  withLaterVersions,
+  withSupportedVersions,
+} from './version/recorded-version.ts';
 export { type VersionStatus, versionBlockersText, versionStatusOf } from './version/version-status.ts';
 export { defaultGrownRegionBytes, type WantedSize, wantedSizeOf } from './wanted-size.ts';

@@ -1,6 +1,5 @@
 import { metapb, type schedulerpb } from '@flotilla/protocol';
 import { findPeerOnStore } from '@flotilla/region';
-import { binaryVersionOf, firstVersionOf } from './version/cluster-version.ts';
 
 /** A store with its latest heartbeat, which a new leader of the scheduler lacks. */
 export interface SizedStore {
@@ -36,8 +35,8 @@ export function wantedSizeOf(region: metapb.Region, allStores: readonly SizedSto
   return { mayGrow, mergedBytes: Math.min(...limits) * (mayGrow ? mergedShare : 1) };
 }
 
-/** A store that has not reported counts by its release. Otherwise the loss of the scheduler's leader would have all regions cut. */
-function letsGrow({ stats, store }: SizedStore): boolean {
-  if (stats === undefined) return binaryVersionOf(store) >= firstVersionOf('grownRegions');
+/** A store that has not reported lets them grow. Otherwise the loss of the scheduler's leader would have all regions cut. */
+function letsGrow({ stats }: SizedStore): boolean {
+  if (stats === undefined) return true;
   return (stats.grownRegionBytes ?? 0) > 0;
 }

@@ -1,5 +1,5 @@
 import type { LeadHistory, metapb, schedulerpb } from '@flotilla/protocol';
-import { InProcessSchedulerClient, type RosterFields, withConfirmedVersion } from '@flotilla/scheduler-client';
+import { InProcessSchedulerClient, type RosterFields } from '@flotilla/scheduler-client';
 import type { SchedulerCore } from './scheduler-core.ts';
 
 /** A store's client to a scheduler in the same process. Closing it leaves the core open. */
@@ -48,8 +48,6 @@ export class LocalSchedulerClient extends InProcessSchedulerClient<SchedulerCore
   }
 
   async getAllStores(signal?: AbortSignal): Promise<readonly metapb.Store[]> {
-    return this.reach('getAllStores', signal)
-      .getAllStores()
-      .map(({ stats, store }) => withConfirmedVersion(store, stats));
+    return this.reach('getAllStores', signal).getStoreRecords();
   }
 }

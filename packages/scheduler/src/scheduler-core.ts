@@ -272,6 +272,12 @@ export class SchedulerCore {
     return this.#stores.get(storeId);
   }
 
+  /** The records of the stores, with the versions by which clients and stores judge the cluster. */
+  getStoreRecords(): metapb.Store[] {
+    this.#requireCluster();
+    return this.#stores.records();
+  }
+
   getAllStores(): StoreView[] {
     this.#requireCluster();
     return this.#stores.all();

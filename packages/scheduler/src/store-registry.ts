@@ -1,17 +1,16 @@
 import { metapb, type schedulerpb } from '@flotilla/protocol';
 import type { Clock, Logger, Runtime } from '@flotilla/runtime';
 import {
-  clusterVersionOf,
+  checkStoreVersion,
   followLineage,
   lineageNumbersPerMs,
-  lowestAdmittedVersion,
   mergeStore,
-  readyVersionOf,
+  olderStoreRefusal,
   refuseTombstone,
   registeredLineage,
-  releaseOf,
   SchedulerError,
   withLaterVersions,
+  withSupportedVersions,
 } from '@flotilla/scheduler-client';
 import type { SchedulerConfig } from './config.ts';
 import { decodeNumber, decodeStored, encodeNumber, layoutKeys, storeLineageRange, storeRange } from './data-layout.ts';
@@ -44,6 +43,8 @@ interface StoreEntry {
   readonly stats?: schedulerpb.StoreStats;
   /** Monotonic milliseconds. */
   readonly heardAtMs?: number;
+  /** When a heartbeat was last refused because a release before the oldest had sent it. */
+  readonly refusedAtMs?: number;
   readonly spaceSwingBytes?: number;
 }
 
@@ -106,16 +107,15 @@ export class StoreRegistry {
    * Adds a store or updates its address. An address belongs to the store that registered it last. Calls must not overlap.
    *
    * @throws {SchedulerError} with code `storeTombstone`, `storeOutdated` when the store has lived on in another directory, or
-   * `invalidArgument` when it lacks a feature of the cluster version.
+   * `invalidArgument` when it is below the cluster version.
    */
   async put(store: metapb.Store): Promise<void> {
     const known = this.#stores.get(store.id)?.store;
     const merged = { ...mergeStore(known, checkStore(store)), lineage: undefined };
-    const lowest = lowestAdmittedVersion(clusterVersionOf([...this.#stores.values()].map((entry) => entry.store)));
-    if (readyVersionOf(store) < lowest) {
-      const message = `store ${store.id} is of an earlier version, which cannot read this cluster's data; upgrade it to release ${releaseOf(lowest)} or later`;
-      throw new SchedulerError('invalidArgument', message);
-    }
+    checkStoreVersion(
+      store,
+      [...this.#stores.values()].map((entry) => entry.store),
+    );
     const lineage = this.#registerLineage(store);
     const displaced = this.#displacedBy(store);
     await this.#writer.write((batch) => {
@@ -191,19 +191,32 @@ export class StoreRegistry {
     return entry === undefined ? undefined : this.#view(entry);
   }
 
+  /** The records by rising id, as clients and stores get them. A store that still runs an older release is listed so, which makes them refuse the cluster. */
+  records(): metapb.Store[] {
+    const sinceMs = this.#clock.monotonicMs() - this.#config.storeDisconnectedAfterMs;
+    return [...this.#stores.values()]
+      .map(({ refusedAtMs = sinceMs, store }) => (refusedAtMs > sinceMs ? store : withSupportedVersions(store)))
+      .sort((left, right) => left.id - right.id);
+  }
+
   /** Every store by rising id. */
   all(): StoreView[] {
     const entries = [...this.#stores.values()].sort((left, right) => left.store.id - right.store.id);
     return entries.map((entry) => this.#view(entry));
   }
 
-  /** @throws {SchedulerError} with code `storeTombstone`, or `invalidArgument` when the store was never put. */
+  /** @throws {SchedulerError} with code `storeTombstone`, or `invalidArgument` when the store was never put or is too old. */
   heartbeat(stats: schedulerpb.StoreStats): void {
     const entry = this.#stores.get(stats.storeId);
     if (entry === undefined) {
       throw new SchedulerError('invalidArgument', `stats.storeId: store ${stats.storeId} was never put`);
     }
     refuseTombstone(entry.store);
+    const refusal = olderStoreRefusal(stats.storeId, stats);
+    if (refusal !== undefined) {
+      this.#stores.set(stats.storeId, { ...entry, refusedAtMs: this.#clock.monotonicMs() });
+      throw refusal;
+    }
     this.#followLineage(stats);
     const change = Math.abs(stats.available - (entry.stats ?? stats).available);
     const spaceSwingBytes = Math.max(change, (entry.spaceSwingBytes ?? 0) * swingDecay);
@@ -294,10 +307,7 @@ export class StoreRegistry {
   }
 }
 
-/**
- * A store's record with the versions and labels of its heartbeat, which a scheduler of an earlier release drops from a registration;
- * `undefined` if the record has them.
- */
+/** A store's record with the versions and labels of its heartbeat; `undefined` if the record has them. */
 export function updatedByHeartbeat(store: metapb.Store, stats: schedulerpb.StoreStats): metapb.Store | undefined {
   const raised = withLaterVersions(store, stats);
   const { labels = store.labels } = stats;

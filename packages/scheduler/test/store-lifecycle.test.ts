@@ -152,37 +152,35 @@ test('the explanation of a region names a silent store, and how to have its repl
   expect(notes).toEqual([expect.stringMatching(/^store 3 does not answer; .* flotilla store remove 3$/)]);
 });
 
-test('a store of an earlier version joins only until all stores read the family `history`', async () => {
+const ofRelease = (minor: number) => ({ hasCollections: true, binaryVersion: minor, readyVersion: minor });
+
+test('a store can go back to release 0.8 until all directories are marked, and never to an earlier one', async () => {
   const [runtime, disk] = [new SimulatedWorld(1).createRuntime('scheduler'), new MemoryDisk()];
   const { core, engine } = await openCore(runtime, disk);
-  await core.bootstrap(store(1), region());
-  await core.putStore({ ...store(2), hasHistoryFamily: true });
-  await core.putStore(store(3));
-  await core.putStore({ ...store(3), hasHistoryFamily: true });
-  core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1, hasHistoryFamily: true }));
-  await expect(core.putStore(store(4))).rejects.toThrow('store 4 is of an earlier version');
-  await core.putStore({ ...store(4), hasHistoryFamily: true });
+  await core.bootstrap({ ...store(1), ...versionFieldsOf(5) }, region());
+  await core.putStore({ ...store(2), ...versionFieldsOf(6) });
+  await core.putStore({ ...store(1), ...ofRelease(8) });
+  await expect(core.putStore({ ...store(1), ...ofRelease(7) })).rejects.toThrow(/runs release 0\.7, .* 0\.8 first/);
+  await expect(core.putStore({ ...store(1), hasCollections: true })).rejects.toThrow('runs release 0.4 or earlier');
+  await expect(core.putStore(store(1))).rejects.toThrow('upgrade it to release 0.8 or later');
+  core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1, ...versionFieldsOf(6) }));
+  await expect(core.putStore({ ...store(3), ...ofRelease(8) })).rejects.toThrow('upgrade it to release 0.9 or later');
   // Store 1 is down when the scheduler starts again.
   await core.close();
   await engine.close();
   const { core: next } = await openCore(runtime, disk);
-  await expect(next.putStore(store(5))).rejects.toThrow('store 5 is of an earlier version');
+  await expect(next.putStore({ ...store(3), ...ofRelease(8) })).rejects.toThrow('upgrade it to release 0.9 or later');
 });
 
-test('a store can go back to any release that has all features of the cluster version', async () => {
-  const { core } = await openCore(new SimulatedWorld(1).createRuntime('scheduler'), new MemoryDisk());
-  const ofRelease3 = { ...store(1), hasCollections: true };
-  await core.bootstrap({ ...store(1), ...versionFieldsOf(4) }, region());
+test('the record of an older store counts as version 8, except while that store still runs', async () => {
+  const world = new SimulatedWorld(1);
+  const { core } = await openCore(world.createRuntime('scheduler'), new MemoryDisk());
+  await core.bootstrap({ ...store(1), ...ofRelease(6) }, region());
   await core.putStore({ ...store(2), ...versionFieldsOf(5) });
-  await core.putStore(ofRelease3);
-  await expect(core.putStore(store(1))).rejects.toThrow('upgrade it to release 0.3 or later');
-  await core.putStore({ ...store(1), ...versionFieldsOf(4) });
-  const ofRelease4 = { ...ofRelease3, hasIndexes: true, hasHistoryFamily: true };
-  await core.putStore(ofRelease4);
-  await expect(core.putStore(ofRelease3)).rejects.toThrow('upgrade it to release 0.4 or later');
-  await core.putStore({ ...store(2), hasCollections: true, hasIndexes: true, hasHistoryFamily: true });
-  expect(clusterVersionOf(core.getAllStores().map((view) => view.store))).toBe(4);
-  await core.putStore({ ...store(2), ...versionFieldsOf(5) });
-  await core.putStore({ ...store(1), ...versionFieldsOf(5) });
-  await expect(core.putStore(ofRelease4)).rejects.toThrow('upgrade it to release 0.8 or later');
+  expect(clusterVersionOf(core.getStoreRecords())).toBe(8);
+  const heartbeat = schedulerpb.StoreStats.create({ storeId: 1, ...ofRelease(6) });
+  expect(() => core.storeHeartbeat(heartbeat)).toThrow('store 1 runs release 0.6');
+  expect(clusterVersionOf(core.getStoreRecords())).toBe(6);
+  await world.advance(120_000);
+  expect(clusterVersionOf(core.getStoreRecords())).toBe(8);
 });

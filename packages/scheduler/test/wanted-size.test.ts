@@ -8,7 +8,6 @@ import { openCore, peer, region, report, store } from './fixtures.ts';
 const mib = 2 ** 20;
 const growing = { regionMaxBytes: 144 * mib, grownRegionBytes: 4096 * mib };
 const fixed = { ...growing, grownRegionBytes: 0 };
-const earlier = { binaryVersion: 6, readyVersion: 6 };
 
 // Store 1 lets regions grow. `other` is the heartbeat of store 2, and `sizes` are those of two neighbours in MiB.
 test.each([
@@ -18,13 +17,11 @@ test.each([
   { name: "an operator's limit", other: growing, settings: { maxMergeTargetMiB: 50 }, sizes: [96, 96], grows: true },
   { name: 'small regions of a fixed size', other: fixed, sizes: [10, 96], merges: true, undoes: true },
   { name: 'regions that would be cut again', other: fixed, sizes: [10, 140] },
-  { name: 'a store of release 0.6', version: earlier, other: {}, sizes: [96, 96] },
-  { name: 'a silent store of release 0.6', version: earlier, sizes: [96, 96] },
-  { name: 'a silent store of this release', sizes: [96, 96], grows: true },
+  { name: 'a silent store', sizes: [96, 96], grows: true },
 ])('splits, merges and the undoing of splits agree on $name', async (given) => {
-  const { grows = false, merges = false, other, settings, sizes, undoes = false, version } = given;
+  const { grows = false, merges = false, other, settings, sizes, undoes = false } = given;
   const { core } = await openCore(new SimulatedWorld(1).createRuntime('scheduler'));
-  await core.bootstrap({ ...store(2), ...versionFieldsOf(), ...version }, undefined);
+  await core.bootstrap({ ...store(2), ...versionFieldsOf() }, undefined);
   await core.putStore({ ...store(1), ...versionFieldsOf() });
   await core.control.changeSettings({ splitMergeIntervalSec: 0, mergeScheduleLimit: 0, maxReplicas: 2, ...settings });
   core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1, canMerge: true, ...growing }));

@@ -1,9 +1,10 @@
 import type { Socket } from 'node:net';
 import { wholeCallOpening } from '@flotilla/protocol';
-import { type ListenAddress, parseListenAddress } from '@flotilla/rpc';
-import type { GrpcService, PortProtocol } from '@flotilla/rpc/server';
+import { grpcStatus, type ListenAddress, parseListenAddress } from '@flotilla/rpc';
+import type { BoundMethod, GrpcService, PortProtocol } from '@flotilla/rpc/server';
 import { createCallProtocol, createRelayProtocol, http2Preface, openListeningPort } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
+import { olderClientRefusal } from '@flotilla/scheduler-client';
 import { AccessList } from '@flotilla/security';
 import { CallGuard } from './access/call-guard.ts';
 import type { ServerConfig } from './config.ts';
@@ -50,6 +51,11 @@ export interface GrpcServerOptions extends ServedOnPort {
   readonly clusterAddresses?: ClusterAddresses | undefined;
 }
 
+const refusalOfOlderRelease: BoundMethod = {
+  isPaced: false,
+  answer: () => Promise.reject({ code: grpcStatus.INVALID_ARGUMENT, details: olderClientRefusal }),
+};
+
 /**
  * Serves `services` on an address, and on the same one what else is to share it.
  *
@@ -70,7 +76,12 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     shutDown: (timeoutMs, signal) => front.shutDown(timeoutMs, signal),
   };
   const calls = { config, runtime, methodsFor: methods.overFrames.bind(methods), isWhole: () => front.isWhole };
-  const protocols = [http2, createCallProtocol(calls), createCallProtocol({ ...calls, opening: wholeCallOpening })];
+  const protocols = [
+    http2,
+    createCallProtocol({ ...calls, opening: wholeCallOpening }),
+    // Probes of links use the first opening too, but only releases before 0.8 make calls with it.
+    createCallProtocol({ ...calls, methodsFor: () => () => refusalOfOlderRelease }),
+  ];
   const { clusterAddresses } = options;
   if (clusterAddresses !== undefined) {
     protocols.push(createRelayProtocol({ isOfCluster: (address) => clusterAddresses.includes(address), runtime }));

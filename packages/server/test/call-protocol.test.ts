@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { connect } from 'node:net';
 import { callOpening, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { FramedCalls, textFrame } from '@flotilla/rpc';
@@ -19,6 +20,19 @@ function callsTo({ target }: TestServer, clusterId?: number): FramedCalls {
   onTestFinished(() => calls.close());
   return calls;
 }
+
+it('tells a client of a release before 0.8 to upgrade', async () => {
+  const [host, port] = (await startTestServer()).target.split(':');
+  const socket = connect(Number(port), host);
+  await once(socket, 'connect');
+  // On a given socket the calls have the first opening.
+  const calls = new FramedCalls({ socket, runtime });
+  onTestFinished(() => calls.close());
+  expect(await calls.call(rawPut, put, {})).toMatchObject({
+    type: 'refused',
+    details: expect.stringMatching(/before 0\.8, .*; upgrade it$/),
+  });
+});
 
 it('serves the methods of gRPC services over frames', async () => {
   const calls = callsTo(await startTestServer());
@@ -72,7 +86,7 @@ it('answers what it has taken in before it shuts down', async () => {
   // The second one, which is wrong, is answered at once: the first has been taken in too.
   await calls.call(rawPut, { ...put, key: Buffer.alloc(0) }, {});
   const closing = server.server.close();
-  expect(await calls.call(rawPut, put, {})).toMatchObject({ code: status.FAILED_PRECONDITION });
+  expect(await calls.call(rawPut, put, {})).toMatchObject({ type: 'notSent' });
   open();
   expect(await slow).toMatchObject({ type: 'answered' });
   expect(await closing).toBe('ended');

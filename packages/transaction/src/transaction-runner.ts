@@ -161,11 +161,7 @@ export class TransactionRunner<Data> {
     const timestamps = new TimestampSource(schedulerClient, runtime.timers);
     const isOfDeadProcess = (options.routes ?? options).localStore?.isOfDeadProcess;
     const resolver = new LockResolver(requests, timestamps, isOfDeadProcess);
-    const clusterVersion = new ClusterVersionTracker(
-      schedulerClient,
-      runtime,
-      () => routing.channels.connectionChanges ?? 0,
-    );
+    const clusterVersion = new ClusterVersionTracker(schedulerClient, runtime);
     this.#codec = codec;
     this.#routing = routing;
     this.#schedulerClient = schedulerClient;

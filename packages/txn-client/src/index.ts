@@ -53,7 +53,7 @@ export { getNearby, goesNearby, NearbyReader } from './nearby-reader.ts';
 export { optionCheck } from './option-check.ts';
 export type { KeyPatch } from './patched-key.ts';
 export { maxPreconditionValueBytes, PreconditionError } from './preconditions.ts';
-export { refusalOfEarlierStore, withinRowLimits } from './pushdown-scans.ts';
+export { withinRowLimits } from './pushdown-scans.ts';
 export type { ByteRange } from './range-scan.ts';
 export { readInParts } from './read-in-parts.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';

@@ -6,7 +6,6 @@ import { compareKeys, isKeyInRegion, isReservedRange } from '@flotilla/region';
 import {
   encodeCondition,
   encodeTotalsSpec,
-  isUnknownWork,
   maxBatchGets,
   type PushdownSelection,
   RowWorkError,
@@ -139,7 +138,6 @@ export class PushdownScans {
       weight,
     );
     const { errors, examined, middleKey, refusal, resumeKey, totals } = response;
-    if (isUnknownWork(refusal)) throw refusalOfEarlierStore(this.#deps);
     if (refusal !== '') throw new TransactionError('invalidArgument', refusal);
     const pairs =
       errors.length > 0 ? errors.map((error) => kvrpcpb.KvPair.create({ error })) : unpackPairs(response.packedPairs);
@@ -177,17 +175,6 @@ export function selectedOf(
 export function selectHere(pairs: readonly (BytePair | undefined)[], selection: PushdownSelection): BytePair[] {
   return withinRowLimits(() =>
     pairs.filter((pair): pair is BytePair => pair !== undefined && selection.takes(pair.key, pair.value)),
-  );
-}
-
-/** The error for a store that has gone back to release 0.8. The client's next call asks for the cluster version again. */
-export function refusalOfEarlierStore({
-  clusterVersion,
-}: Pick<ClientDependencies, 'clusterVersion'>): TransactionError {
-  clusterVersion.forget();
-  return new TransactionError(
-    'unsupported',
-    'a node has gone back to a release that compares by other rules; repeat the call',
   );
 }
 

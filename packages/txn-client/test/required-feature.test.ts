@@ -10,23 +10,22 @@ const timeOf = (timeoutMs: number) => new CallTime({ config: { timeoutMs }, runt
 const unfounded = new SchedulerError('notBootstrapped', 'the cluster is not bootstrapped');
 
 test('a cluster that is being founded is waited for, but not beyond the timeout', async () => {
-  const getAllStores = vi.fn(async () => [metapb.Store.create({ id: 1, hasCollections: true })]);
-  const requireCollections = (time: CallTime) =>
-    requireFeature(new ClusterVersionTracker({ getAllStores }, runtime), 'collections', time);
+  const getAllStores = vi.fn(async () => [metapb.Store.create({ id: 1, ...versionFieldsOf() })]);
+  const requireRows = (time: CallTime) =>
+    requireFeature(new ClusterVersionTracker({ getAllStores }, runtime), 'indexRows', time);
   getAllStores.mockRejectedValueOnce(unfounded).mockRejectedValueOnce(unfounded);
-  await requireCollections(timeOf(200_000));
+  await requireRows(timeOf(200_000));
   expect(getAllStores).toHaveBeenCalledTimes(3);
   getAllStores.mockRejectedValue(unfounded);
-  await expect(requireCollections(timeOf(1))).rejects.toMatchObject({ cause: unfounded });
+  await expect(requireRows(timeOf(1))).rejects.toMatchObject({ cause: unfounded });
 });
 
 test('a client that was refused a feature has it with its first call after the upgrade, and then asks no more', async () => {
-  const getAllStores = vi.fn(async () => [metapb.Store.create({ id: 1, hasCollections: true })]);
+  const getAllStores = vi.fn(async () => [metapb.Store.create({ id: 1, ...versionFieldsOf(5) })]);
   const tracker = new ClusterVersionTracker({ getAllStores }, runtime);
-  await expect(requireFeature(tracker, 'indexes', timeOf(200_000))).rejects.toMatchObject({ code: 'unsupported' });
-  expect(requireFeature(tracker, 'collections', timeOf(200_000))).toBeUndefined();
+  await expect(requireFeature(tracker, 'indexRows', timeOf(200_000))).rejects.toMatchObject({ code: 'unsupported' });
   getAllStores.mockResolvedValue([metapb.Store.create({ id: 1, ...versionFieldsOf() })]);
-  await requireFeature(tracker, 'indexes', timeOf(200_000));
-  expect(tracker.allows('reservations')).toBe(true);
+  await requireFeature(tracker, 'indexRows', timeOf(200_000));
+  expect(tracker.allows('comparisons')).toBe(true);
   expect(getAllStores).toHaveBeenCalledTimes(2);
 });

@@ -113,7 +113,7 @@ export {
 } from './rows/matcher.ts';
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';
 export { PushdownSelection, type RowOrder } from './rows/pushdown-selection.ts';
-export { type Field, isUnknownWork, RowWorkError, rowWorkLimits } from './rows/row-work.ts';
+export { type Field, RowWorkError, rowWorkLimits } from './rows/row-work.ts';
 export { type GroupOrder, type GroupTotals, Totals } from './rows/totals.ts';
 export {
   countOnly,

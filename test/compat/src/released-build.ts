@@ -8,39 +8,9 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { checkoutRoot, type Package, publicPackages } from './workspace.ts';
 
-/** The commit of each release. Programs written against them keep working, and their clusters can be upgraded. */
-const commits = {
-  '0.1': 'e486613',
-  '0.2': '3a98dc6',
-  '0.3': '35ecc5bb',
-  '0.4': 'd2b40c51',
-  '0.5': '8b411967',
-  '0.6': '22e9f9a6',
-  '0.7': '406656b0',
-  '0.8': '01f6990f',
-} as const;
-
-/** The number of a release. */
-export type ReleaseNumber = keyof typeof commits;
-
-/** The releases, oldest first. */
-export const releaseNumbers = Object.keys(commits) as readonly ReleaseNumber[];
-
-/**
- * The releases that this run of the tests compares with. A release takes a minute or two to build, and the latest was itself compared with
- * the others, so `npm test -- --thorough` takes only that one.
- */
-export const testedReleases = process.env['FLOTILLA_SOAK'] === '0' ? releaseNumbers.slice(-1) : releaseNumbers;
-
-/** Whether a release is `first`, or came after it. */
-export function isAtLeast(number: ReleaseNumber, first: ReleaseNumber): boolean {
-  return releaseNumbers.indexOf(number) >= releaseNumbers.indexOf(first);
-}
-
-/** The tested releases that have something which came with `first`. */
-export function testedReleasesSince(first: ReleaseNumber): ReleaseNumber[] {
-  return testedReleases.filter((number) => isAtLeast(number, first));
-}
+/** The previous release: its clusters are upgraded node by node, and its programs and scripts keep working. */
+const number = '0.8';
+const commit = '01f6990f';
 
 /** A released commit, checked out and built. */
 export interface Release {
@@ -54,7 +24,7 @@ const modules = join(checkoutRoot, 'node_modules');
 /** The main module of the compiler's command. */
 const compiler = join(modules, 'typescript', 'bin', 'tsc');
 
-/** The libraries whose present version no longer fits the releases, and the names under which the former version is installed. */
+/** The libraries whose present version no longer fits the release, and the names under which the former version is installed. */
 const formerLibraries: Readonly<Record<string, string>> = { 'cross-spawn': 'cross-spawn-7' };
 
 /** The functions of `tools/dev/src/user-cache.mjs`. That script is no package, because it runs before anything is installed. */
@@ -64,12 +34,11 @@ interface UserCache {
 }
 
 /**
- * Puts a built release into `node_modules/.cache`, where it stays until the next `npm ci`. It is copied from the user's cache, or else built
+ * Puts the previous release, built, into `node_modules/.cache`, where it stays until the next `npm ci`. It is copied from the user's cache, or else built
  * from the repository's history. The release uses the libraries that are installed in the checkout.
  * Resolves to `undefined`, with a notice, if the history lacks the commit.
  */
-export async function buildRelease(number: ReleaseNumber): Promise<Release | undefined> {
-  const commit = commits[number];
+export async function buildPreviousRelease(): Promise<Release | undefined> {
   // A build's links are absolute. In a checkout that was moved they lead nowhere, and Node would give the release the present packages.
   const place = createHash('sha256').update(checkoutRoot).digest('hex').slice(0, 8);
   const root = join(modules, '.cache', 'flotilla-releases', `${commit}-${place}`);
@@ -82,19 +51,19 @@ export async function buildRelease(number: ReleaseNumber): Promise<Release | und
       );
       return undefined;
     }
-    await buildOnce(root, commit);
+    await buildOnce(root);
   }
   return { root, packages: shippedPackages(root) };
 }
 
-/** Leaves out the benchmarks and the other tools of development, which no user gets. The command once lay in `tools` too. */
+/** Leaves out the benchmarks and the other tools of development, which no user gets. */
 function shippedPackages(root: string): Package[] {
   const tools = join(root, 'tools');
-  return publicPackages(root).filter(({ directory, manifest }) => dirname(directory) !== tools || 'bin' in manifest);
+  return publicPackages(root).filter(({ directory }) => dirname(directory) !== tools);
 }
 
 /** Test files run side by side. The first process that needs a release builds it, and the others wait while that process lives. */
-async function buildOnce(root: string, commit: string): Promise<void> {
+async function buildOnce(root: string): Promise<void> {
   const pidFile = `${root}.pid`;
   await mkdir(dirname(root), { recursive: true });
   while (!existsSync(root)) {
@@ -106,7 +75,7 @@ async function buildOnce(root: string, commit: string): Promise<void> {
       if (await isAbandoned(pidFile)) await rm(pidFile, { force: true });
       continue;
     }
-    await buildInto(root, commit).finally(() => rm(pidFile, { force: true }));
+    await buildInto(root).finally(() => rm(pidFile, { force: true }));
   }
 }
 
@@ -124,13 +93,13 @@ function git(args: readonly string[], env = {}): Promise<unknown> {
 }
 
 /** Works in a draft folder and renames it, so that no other process sees half a build. */
-async function buildInto(root: string, commit: string): Promise<void> {
+async function buildInto(root: string): Promise<void> {
   const cache: UserCache = await import(pathToFileURL(join(checkoutRoot, 'tools/dev/src/user-cache.mjs')).href);
-  const name = await cacheNameOf(commit);
+  const name = await cacheName();
   const kept = cache.findKept(name);
   const draft = await mkdtemp(`${root}-`);
   try {
-    await (kept === undefined ? checkOut(commit, draft) : cp(kept.folder, draft, { recursive: true }));
+    await (kept === undefined ? checkOut(draft) : cp(kept.folder, draft, { recursive: true }));
     const packages = shippedPackages(draft);
     await linkLibraries(draft, packages);
     if (kept === undefined) {
@@ -153,7 +122,7 @@ async function buildInto(root: string, commit: string): Promise<void> {
 }
 
 /** A build depends on the commit, on the libraries and the compiler of the lockfile, on Node, and on this module. */
-async function cacheNameOf(commit: string): Promise<string> {
+async function cacheName(): Promise<string> {
   const hash = createHash('sha256').update(`${process.version} ${process.platform} ${process.arch}`);
   for (const file of ['package-lock.json', 'test/compat/src/released-build.ts'])
     hash.update(await readFile(join(checkoutRoot, file)));
@@ -161,7 +130,7 @@ async function cacheNameOf(commit: string): Promise<string> {
 }
 
 /** A separate index leaves the checkout's index as it is. */
-async function checkOut(commit: string, draft: string): Promise<void> {
+async function checkOut(draft: string): Promise<void> {
   const index = { GIT_INDEX_FILE: join(draft, 'index') };
   await git(['read-tree', commit], index);
   await git(['checkout-index', '--all', `--prefix=${draft}/`], index);

@@ -51,6 +51,7 @@ export class MixedBank {
   readonly #visits = { least: 0, most: 0 };
   readonly #receipts = new Set<string>();
   #lostRuns = 0;
+  #visitCount = 0;
 
   private constructor(older: Database, newer: Database) {
     this.#programs = { older, newer };
@@ -100,6 +101,7 @@ export class MixedBank {
       const visits = stored.reduce((sum, account) => sum + account.visits, 0);
       expect(visits).toBeGreaterThanOrEqual(this.#visits.least);
       expect(visits).toBeLessThanOrEqual(this.#visits.most);
+      expect(await accounts.count({ where: { balance: stored[0]!.balance } })).toBeGreaterThan(0);
       expect(await accounts.checkIndex('balance')).toMatchObject({ indexed: owners.length, faults: [] });
       await expect.poll(() => this.#receipts, { timeout: timeoutMs }).toEqual(new Set([...booked, 'tick']));
       await worker.close();
@@ -161,10 +163,17 @@ export class MixedBank {
     return isDone === true;
   }
 
-  /** A single write to the keys that the transfers contend for. */
+  /** A write to the keys that the transfers contend for. The two releases send patches in different forms. */
   async #visit(db: Database, round: number): Promise<boolean> {
-    const visit = (account: Account | undefined) => account && { ...account, visits: account.visits + 1 };
-    const isDone = await outcomeOf(partsOf(db).accounts.update(owners[round % 4]!, visit));
+    const { accounts } = partsOf(db);
+    const owner = owners[round % 4]!;
+    const patch = { increment: { visits: 1 } };
+    const visits = [
+      () => accounts.patch(owner, patch),
+      () => db.transaction(async (tx) => tx.in(accounts).patch(owner, patch)),
+      () => accounts.update(owner, (account) => account && { ...account, visits: account.visits + 1 }),
+    ];
+    const isDone = await outcomeOf(visits[this.#visitCount++ % visits.length]!());
     if (isDone === true) this.#visits.least += 1;
     if (isDone !== false) this.#visits.most += 1;
     return isDone === true;

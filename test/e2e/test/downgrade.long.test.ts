@@ -1,7 +1,7 @@
 import { create } from '@flotilla/coordination';
 import { ProcessCluster, waitUntil } from '@flotilla/test-harness';
 import { afterEach, expect, test } from 'vitest';
-import { buildRelease, commandsOf, testedReleases } from '../../compat/src/index.ts';
+import { buildPreviousRelease, commandsOf } from '../../compat/src/index.ts';
 import { programs } from '../src/programs.ts';
 import { bankOf, type Closer, flotilla, formatsOf, Load, minute, nodeOptions, outputOf, run } from './mixed-cluster.ts';
 
@@ -44,82 +44,61 @@ async function leadSchedulerAt(cluster: ProcessCluster, node: number): Promise<v
   }
 }
 
-const waysBack = [
-  ['0.3', { version: 3, format: 4 }],
-  ['0.4', { version: 4, format: 5 }],
-  ['0.5', { version: 5, format: 5 }],
-  ['0.6', { version: 6, format: 5 }],
-  ['0.7', { version: 7, format: 5 }],
-] as const;
+test('the first upgraded node of a cluster of 0.8 goes back with all data', {
+  timeout: 10 * minute,
+}, async (context) => {
+  const release =
+    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.8');
+  const released = commandsOf(release.packages);
+  const current = { node: released.get('flotilla-node')!, scheduler: released.get('flotilla-scheduler')! };
+  const cluster = await ProcessCluster.start({ programs: current, nodeOptions, scheduler: 'inside' });
+  closers.push(() => cluster.close());
+  const releasedFlotilla = (...args: readonly string[]) => run(released.get('flotilla')!, cluster, args);
+  const schedulers = cluster.plans.map(({ listen }) => listen);
+  const coordinator = await create({ cluster: { schedulers }, dialTimeoutMs: minute });
+  closers.push(() => coordinator.close());
+  const load = new Load(cluster, coordinator);
+  const restartFirstAs = async (program: string): Promise<void> => {
+    current.node = program;
+    cluster.spawn(0);
+    // The other nodes stay as they are, also when they are restarted.
+    current.node = released.get('flotilla-node')!;
+    await cluster.awaitReady(0);
+    await cluster.awaitReplicas();
+  };
+  await outputOf(releasedFlotilla('scheduler', 'pause', 'balance-leader'));
+  await Promise.all([load.load(), load.configure()]);
+  for (const key of ['changed', 'deleted']) await outputOf(releasedFlotilla('put', key, '1', '--in', 'orders'));
+  const bank = await bankOf(release, schedulers, closers);
 
-test.for(waysBack.filter(([number]) => testedReleases.includes(number)))(
-  'the first upgraded node of a cluster of %s goes back with all data',
-  { timeout: 10 * minute },
-  async ([number, { format, version }], context) => {
-    const release = await buildRelease(number);
-    if (release === undefined) return context.skip(`the history of this checkout does not have release ${number}`);
-    const released = commandsOf(release.packages);
-    const current = { node: released.get('flotilla-node')!, scheduler: released.get('flotilla-scheduler')! };
-    const cluster = await ProcessCluster.start({ programs: current, nodeOptions, scheduler: 'inside' });
-    closers.push(() => cluster.close());
-    const releasedFlotilla = (...args: readonly string[]) => run(released.get('flotilla')!, cluster, args);
-    const schedulers = cluster.plans.map(({ listen }) => listen);
-    const coordinator = await create({ cluster: { schedulers }, dialTimeoutMs: minute });
-    closers.push(() => coordinator.close());
-    const load = new Load(cluster, coordinator);
-    const restartFirstAs = async (program: string): Promise<void> => {
-      current.node = program;
-      cluster.spawn(0);
-      // The other nodes stay as they are, also when they are restarted.
-      current.node = released.get('flotilla-node')!;
-      await cluster.awaitReady(0);
-      await cluster.awaitReplicas();
-    };
-    await outputOf(releasedFlotilla('scheduler', 'pause', 'balance-leader'));
-    await Promise.all([load.load(), load.configure()]);
-    for (const key of ['changed', 'deleted']) await outputOf(releasedFlotilla('put', key, '1', '--in', 'orders'));
-    const bank = await bankOf(number, release, schedulers, closers);
+  expect((await cluster.stop(0))?.code).toBe(0);
+  await restartFirstAs(programs.node);
+  // The earlier release is to read what this one has written to the scheduler's database too.
+  await leadSchedulerAt(cluster, 0);
+  await leadAllAt(cluster, 0);
+  await Promise.all([load.load(), load.configure()]);
+  for (const key of ['added', 'changed']) await outputOf(flotilla(cluster, 'put', key, '2', '--in', 'orders'));
+  await outputOf(flotilla(cluster, 'delete', '--prefix', 'deleted', '--in', 'orders'));
+  const { clusterVersion } = JSON.parse(await outputOf(flotilla(cluster, 'status', '--json')));
+  expect(clusterVersion.version).toBe(8);
+  const holders = clusterVersion.heldBackBy.map(({ address }: { address: string }) => address);
+  const earlier = [cluster.planOf(1).listen, cluster.planOf(2).listen];
+  expect(holders.sort()).toEqual(earlier.sort());
 
-    expect((await cluster.stop(0))?.code).toBe(0);
-    await restartFirstAs(programs.node);
-    const createIndex = () => flotilla(cluster, 'index', 'create', 'n', '--on', 'n', '--in', 'orders');
-    if (number === '0.3') {
-      const { code, errors } = await createIndex();
-      expect({ code, errors }).toEqual({ code: 73, errors: expect.stringContaining('still has older nodes') });
-      expect(errors).not.toContain(cluster.planOf(0).listen);
-    }
-    // The earlier release is to read what this one has written to the scheduler's database too.
-    await leadSchedulerAt(cluster, 0);
-    await leadAllAt(cluster, 0);
-    await Promise.all([load.load(), load.configure()]);
-    for (const key of ['added', 'changed']) await outputOf(flotilla(cluster, 'put', key, '2', '--in', 'orders'));
-    await outputOf(flotilla(cluster, 'delete', '--prefix', 'deleted', '--in', 'orders'));
-    const { clusterVersion } = JSON.parse(await outputOf(flotilla(cluster, 'status', '--json')));
-    expect(clusterVersion.version).toBe(version);
-    const holders = clusterVersion.heldBackBy.map(({ address }: { address: string }) => address);
-    const earlier = [cluster.planOf(1).listen, cluster.planOf(2).listen];
-    expect(holders.sort()).toEqual(earlier.sort());
-    if (number === '0.3') {
-      const [, named = ''] = (await createIndex()).errors.split('still has older nodes: ');
-      expect(cluster.plans.map(({ listen }) => named.includes(listen))).toEqual([false, true, true]);
-    }
-
-    // The earlier release also has to replay a log that this one has written.
-    await bank?.work(5);
-    const kill = () => cluster.kill(0);
-    await (bank?.during(kill) ?? kill());
-    expect(await formatsOf(cluster)).toEqual([format, format, format]);
-    await restartFirstAs(released.get('flotilla-node')!);
-    await leadAllAt(cluster, 0);
-    await Promise.all([load.load(), load.configure(), bank?.work(2)]);
-    await bank?.check();
-    expect((await outputOf(releasedFlotilla('scan'))).split('\n')).toEqual(load.lines.sort());
-    expect(await outputOf(releasedFlotilla('scan', '--in', 'orders'))).toBe('added\t2\nchanged\t2');
-    expect((await coordinator.configCenter().get('app/limits'))?.value).toBe(String(load.versions));
-    expect(await outputOf(releasedFlotilla('region', 'hash', '--all'))).toMatch(
-      /^(\d+) of \1 regions have equal replicas$/m,
-    );
-    expect((await cluster.stop(0))?.code).toBe(0);
-    await outputOf(releasedFlotilla('check', '--data-dir', cluster.planOf(0).dataDir));
-  },
-);
+  // The earlier release also has to replay a log that this one has written.
+  await bank.work(5);
+  await bank.during(() => cluster.kill(0));
+  expect(await formatsOf(cluster)).toEqual([5, 5, 5]);
+  await restartFirstAs(released.get('flotilla-node')!);
+  await leadAllAt(cluster, 0);
+  await Promise.all([load.load(), load.configure(), bank.work(2)]);
+  await bank.check();
+  expect((await outputOf(releasedFlotilla('scan'))).split('\n')).toEqual(load.lines.sort());
+  expect(await outputOf(releasedFlotilla('scan', '--in', 'orders'))).toBe('added\t2\nchanged\t2');
+  expect((await coordinator.configCenter().get('app/limits'))?.value).toBe(String(load.versions));
+  expect(await outputOf(releasedFlotilla('region', 'hash', '--all'))).toMatch(
+    /^(\d+) of \1 regions have equal replicas$/m,
+  );
+  expect((await cluster.stop(0))?.code).toBe(0);
+  await outputOf(releasedFlotilla('check', '--data-dir', cluster.planOf(0).dataDir));
+});

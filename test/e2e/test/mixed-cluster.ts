@@ -7,7 +7,7 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { OperatorClient } from '@flotilla/scheduler-client';
 import { type ProcessCluster, type ProcessEnd, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { expect } from 'vitest';
-import { isAtLeast, type Release, type ReleaseNumber } from '../../compat/src/index.ts';
+import type { Release } from '../../compat/src/index.ts';
 import { MixedBank } from '../src/mixed-bank.ts';
 import { programs } from '../src/programs.ts';
 
@@ -83,14 +83,8 @@ export async function outputOf(ended: Promise<ProcessEnd>): Promise<string> {
   return output.toString().trim();
 }
 
-/** Programs of a release and of this version on one set of data in several regions; `undefined` for a release that lacks some of their calls. */
-export async function bankOf(
-  number: ReleaseNumber,
-  { root }: Release,
-  addresses: readonly string[],
-  closers: Closer[],
-): Promise<MixedBank | undefined> {
-  if (!isAtLeast(number, '0.5')) return undefined;
+/** Programs of both releases on one set of data in several regions. */
+export async function bankOf({ root }: Release, addresses: readonly string[], closers: Closer[]): Promise<MixedBank> {
   const bank = await MixedBank.open(root, addresses);
   closers.push(() => bank.close());
   const operator = await OperatorClient.connect({

@@ -1,16 +1,13 @@
 import { join } from 'node:path';
-import { expect, type TestContext, test } from 'vitest';
+import { expect, test } from 'vitest';
 import {
-  buildRelease,
+  buildPreviousRelease,
   checkoutRoot,
   commandsOf,
   compareCommands,
   packageAt,
   publicPackages,
-  type Release,
-  type ReleaseNumber,
   sentenceOf,
-  testedReleases,
 } from '../../compat/src/index.ts';
 import { installedPackage } from '../src/installed-package.ts';
 
@@ -22,17 +19,10 @@ const current = [
   packageAt(join(installedPackage().directory, 'node_modules', 'flotilla')),
 ];
 
-/** Builds a release when the first test needs it, so that a run of some tests builds only their releases. */
-async function releaseOf(number: ReleaseNumber, context: TestContext): Promise<Release> {
-  return (await buildRelease(number)) ?? context.skip(`the history of this checkout does not have release ${number}`);
-}
-
-test.for(testedReleases)(
-  'a script for %s finds every command, flag, variable and exit code',
-  { timeout: 600_000 },
-  async (number, context) => {
-    const commands = commandsOf((await releaseOf(number, context)).packages);
-    expect([...commands.keys()]).toEqual(expect.arrayContaining(['flotilla', 'flotilla-node', 'flotilla-scheduler']));
-    expect((await compareCommands(commands, commandsOf(current))).map(sentenceOf)).toEqual([]);
-  },
-);
+test('a script for 0.8 finds every command, flag, variable and exit code', { timeout: 600_000 }, async (context) => {
+  const release =
+    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.8');
+  const commands = commandsOf(release.packages);
+  expect([...commands.keys()]).toEqual(expect.arrayContaining(['flotilla', 'flotilla-node', 'flotilla-scheduler']));
+  expect((await compareCommands(commands, commandsOf(current))).map(sentenceOf)).toEqual([]);
+});

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { type BackupSize, backupFormat, writeBackup } from '@flotilla/client';
-import { dataRange, type KeyValue, type StoredFamily, storedFamilies, userKey } from '@flotilla/engine';
+import { dataRange, type KeyValue, type StoredFamily, servedFormatOf, storedFamilies, userKey } from '@flotilla/engine';
 import { flotillapb, type metapb } from '@flotilla/protocol';
 import { RegionTree } from '@flotilla/region';
 import type { SchedulerDataSummary } from '@flotilla/scheduler';
+import { versionFieldsOf } from '@flotilla/scheduler-client';
 import { toBackupLayout } from '@flotilla/transaction/store';
 import { backupTarget } from '../backup/backup-output.ts';
 import { type CommandContext, CommandError } from '../command-context.ts';
@@ -63,6 +64,7 @@ export async function exportCopy(
     format: backupFormat,
     id: randomBytes(16),
     clusterId: ident?.clusterId ?? 0,
+    clusterVersion: versionFieldsOf(servedFormatOf(directory.marker)).readyVersion,
     formerClusterIds: scheduler?.ancestry?.formerClusterIds ?? [],
     timeMs: Math.floor(context.runtime.clock.wallMs()),
     timestampMs,

@@ -10,6 +10,7 @@ import {
   embeddedMarkerFields,
   nodeFormats,
   restoreDatabaseMark,
+  servedFormatOf,
   writeDirectoryMarker,
 } from '@flotilla/engine';
 import type { raft_serverpb } from '@flotilla/protocol';
@@ -63,7 +64,8 @@ export async function replaceDirectory(
     storeId: ident?.storeId,
     address: directory.marker?.fields['address'],
   };
-  await writeDirectoryMarker(copy.path, nodeFormats, directory.kind === 'node' ? identity : embeddedMarkerFields);
+  const fields = directory.kind === 'node' ? identity : embeddedMarkerFields;
+  await writeDirectoryMarker(copy.path, nodeFormats, fields, servedFormatOf(directory.marker));
   context.interrupt.throwIfAborted();
   const markers = [nodeFormats, embeddedFormats].flatMap(({ markerName }) => [markerName, `${markerName}.copy`]);
   const replaced = ['kv', 'log', 'raft', ...markers];

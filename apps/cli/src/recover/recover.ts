@@ -1,5 +1,5 @@
 import { machineRange } from '@flotilla/coordination/machine';
-import { nodeFormats, writeDirectoryMarker } from '@flotilla/engine';
+import { nodeFormats, servedFormatOf, writeDirectoryMarker } from '@flotilla/engine';
 import { type flotillapb, timeOfPhysical } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion } from '@flotilla/region';
 import { isDialable } from '@flotilla/runtime';
@@ -179,7 +179,7 @@ async function carryOut(
       hasFormerLog: directory.hasLevelLog || undefined,
       retirement: 'givenUp',
     };
-    await writeDirectoryMarker(directory.path, nodeFormats, fields);
+    await writeDirectoryMarker(directory.path, nodeFormats, fields, servedFormatOf(directory.marker));
   }
   return { clusterId: ident.clusterId, originals };
 }

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClusterRecords, checkSource, openSource, restoreBackup } from '@flotilla/archive';
+import { ClusterRecords, openSource, restoreBackup } from '@flotilla/archive';
 import { checkedSettings, defaultKeepMs } from '@flotilla/archive/calls';
 import { openLocalDatabase } from '@flotilla/embedded';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
@@ -132,26 +132,19 @@ test('a collection comes back under another name, with its expiries and whole in
   expect(await db.collections()).not.toContain('restores:unfinished');
 });
 
-/** Lets the scheduler of a database say that its store runs release 0.4, until the returned function is called or the test ends. */
-async function pretendRelease04({ schedulerClient }: typeof local): Promise<() => void> {
+/** Lets the scheduler of a database say that its store runs release 0.8, until the returned function is called or the test ends. */
+async function pretendRelease08({ schedulerClient }: typeof local): Promise<() => void> {
   const stores = (await schedulerClient.getAllStores()).map((store) => ({
     ...store,
-    binaryVersion: 4,
-    readyVersion: 4,
+    binaryVersion: 8,
+    readyVersion: 8,
   }));
   const spy = vi.spyOn(schedulerClient, 'getAllStores').mockResolvedValue(stores);
   onTestFinished(() => spy.mockRestore());
   return () => spy.mockRestore();
 }
 
-test('a collection with a new kind of index is refused by an older cluster before anything is written', async () => {
-  await pretendRelease04(local);
-  const { code, errors } = await flotilla(`restore ${backup} --in orders --as refused`);
-  expect([code, errors]).toEqual([73, expect.stringMatching(/indexes of "orders": .* still has older nodes: store/)]);
-  expect(await contentOf('refused')).toEqual({});
-});
-
-test('so is a whole backup, or at its end if it is read only once; after an upgrade it goes on', async () => {
+test('a cluster that is not upgraded refuses a backup of an upgraded one before anything is written', async () => {
   const target = await openLocalDatabase(undefined);
   const records = new ClusterRecords({
     runtime,
@@ -166,29 +159,13 @@ test('so is a whole backup, or at its end if it is read only once; after an upgr
     await target.close();
   });
   const destination = { records, scheduler: target, clock: runtime.clock };
-  const refusal = { code: 'restoreRefused', message: expect.stringContaining('indexes of "orders"') };
-  const upgrade = await pretendRelease04(target);
-  const { contents } = await checkSource(source, { signal });
-  await expect(restoreBackup(source, destination, { contents, signal })).rejects.toMatchObject(refusal);
-  expect([await records.isEmpty(signal), await records.mark(signal)]).toEqual([true, undefined]);
+  const refusal = { code: 'restoreRefused', message: expect.stringContaining('the backup needs release 0.9') };
+  const upgrade = await pretendRelease08(target);
   await expect(restoreBackup(source, destination, { signal })).rejects.toMatchObject(refusal);
-  expect(await records.mark(signal)).toBeDefined();
+  expect([await records.isEmpty(signal), await records.mark(signal)]).toEqual([true, undefined]);
   upgrade();
   await restoreBackup(source, destination, { signal });
   expect(await records.mark(signal)).toBeUndefined();
-});
-
-test('an index of a new kind that was dropped before the backup keeps no older cluster from taking it', async () => {
-  const tagged = db.collection('tagged');
-  await tagged.createIndex('tags', { on: { path: 'tags', each: true } });
-  await tagged.dropIndex('tags');
-  const path = join(directory, 'dropped.backup');
-  await flotilla(`backup ${path}`);
-  const { signal } = new AbortController();
-  const source = await openSource(path, { environment: {}, runtime, signal });
-  const { contents } = await checkSource(source, { signal }).finally(() => source.close());
-  expect(contents.catalogs.withIndexKinds).toContain('orders');
-  expect(contents.catalogs.withIndexKinds).not.toContain('tagged');
 });
 
 test('--at gives the entries and the indexes of that time, also from a pipe', async () => {

@@ -200,18 +200,17 @@ test('tells of damage and renewals below the tables, and as JSON', async () => {
   expect(JSON.parse(bench.terminal.output.trimEnd().split('\n').at(-1)!).stores[0].damage).toEqual(damage);
 });
 
-test('names the nodes that hold the cluster version back by their own word, although the scheduler drops their versions', async () => {
-  const said = [versionFieldsOf(4), { hasCollections: true }];
+test('names the nodes that hold the cluster version back', async () => {
+  const said = [versionFieldsOf(5), { binaryVersion: 8, readyVersion: 8 }];
   bench.cluster.reports = stores.map((store, position) => ({
     type: 'answered',
-    store: { ...store, hasCollections: true },
-    status: { ...statusOf(peers[position]!, peers[0]!, 6), store: { ...store, ...said[position] } },
+    store: { ...store, ...said[position] },
+    status: statusOf(peers[position]!, peers[0]!, 6),
   }));
   expect(await bench.run('status')).toBe(0);
   expect(bench.terminal.output.split('\n').filter((line) => /cluster version|held back/.test(line))).toEqual([
-    'cluster version 3 (release 0.3)',
-    '  held back by store 2 at 127.0.0.1:7420, which runs release 0.3',
-    "  held back by the scheduler's leader, which runs an earlier release or has only just begun",
+    'cluster version 8 (release 0.8)',
+    '  held back by store 2 at 127.0.0.1:7420, which runs release 0.8',
   ]);
 });
 

@@ -6,7 +6,7 @@ import { makeDirectoryDurably, renameFile, syncDirectory } from '@flotilla/runti
 import { type DataDirectory, openDataDirectory } from '../data-directory.ts';
 import { nameOpenFailure } from '../databases.ts';
 import { sizeOfDirectory } from '../directory-size.ts';
-import { type StoreRenewal, updateMarker } from '../marker.ts';
+import { readMarker, type StoreRenewal, updateMarker } from '../marker.ts';
 
 /**
  * Takes the lock of the kv database without opening it, so that no other node and no `flotilla check` works on a store that is about to be
@@ -38,7 +38,8 @@ export async function setStoreAside(directory: DataDirectory, renewal: Omit<Stor
   await deleteSetAside(directory);
   await makeDirectoryDurably(directory.setAsidePath);
   // With a marker of its own, the copy is a directory that `flotilla check` can read.
-  await updateMarker(directory.setAsidePath, { ...directory.identity, hasFormerLog: directory.marker.hasFormerLog });
+  const { format, hasFormerLog } = (await readMarker(directory.path))?.marker ?? directory.marker;
+  await updateMarker(directory.setAsidePath, { ...directory.identity, format, hasFormerLog });
   await updateMarker(directory.path, {
     storeId: undefined,
     hasFormerLog: undefined,

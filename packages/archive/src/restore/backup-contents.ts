@@ -4,7 +4,6 @@ import type { flotillapb } from '@flotilla/protocol';
 import { runBounded } from '@flotilla/runtime';
 import { BackupError } from '../backup-error.ts';
 import { isMachineRecord } from '../machine-records.ts';
-import { BackupCatalogs } from './backup-catalogs.ts';
 import type { BackupFile } from './backup-file.ts';
 import type { RestoreSource } from './restore-source.ts';
 
@@ -28,7 +27,6 @@ const pagesAtOnce = 4;
 /** What the pages of a backup have shown so far. */
 export class BackupContents {
   readonly leap: RevisionLeap = new RevisionLeap();
-  readonly catalogs: BackupCatalogs = new BackupCatalogs();
   pairs = 0;
   bytes = 0;
   hasMachine = false;
@@ -37,7 +35,6 @@ export class BackupContents {
   see({ cf, pairs }: flotillapb.CutPage, offset: number): void {
     this.pairs += pairs.length;
     this.bytes = offset;
-    for (const pair of pairs) this.catalogs.see(cf, pair);
     for (const pair of cf === 'default' ? pairs : []) {
       if (restoreMarkKey.equals(pair.key)) {
         throw new BackupError('backupDamaged', 'the backup is not whole: it was taken while a restore was under way');

@@ -9,13 +9,7 @@ import {
 } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import { coordinationpb, physicalPartOf, timestampIn } from '@flotilla/protocol';
-import {
-  clusterVersionOf,
-  featureRefusal,
-  firstVersionOf,
-  type SchedulerClient,
-  timestampCallsOf,
-} from '@flotilla/scheduler-client';
+import { clusterVersionOf, type SchedulerClient, timestampCallsOf, versionRefusal } from '@flotilla/scheduler-client';
 import { archiveRecordKey } from '../archive-record.ts';
 import { BackupError } from '../backup-error.ts';
 import { isMachineRecord } from '../machine-records.ts';
@@ -95,18 +89,17 @@ export class ClusterRecords {
   }
 
   /**
-   * Makes sure that the cluster can keep the indexes with options or `where` that these collections of a backup have.
+   * Makes sure that the cluster has the version under which the data of a backup were written.
    *
    * @throws {BackupError} `restoreRefused`; {SchedulerError}.
    */
-  async requireIndexKinds(collections: readonly string[], signal: AbortSignal): Promise<void> {
-    if (collections.length === 0) return;
-    const feature = 'indexes with each, ignoreCase, nulls, descending or where';
+  async requireVersion(version: number, signal: AbortSignal): Promise<void> {
     const stores = await this.#scheduler.getAllStores(signal);
-    if (clusterVersionOf(stores) >= firstVersionOf(feature)) return;
-    const names = collections.map((name) => JSON.stringify(name)).join(', ');
-    const text = `the cluster cannot keep the backup's indexes of ${names}: ${featureRefusal(feature, stores)}`;
-    throw new BackupError('restoreRefused', text, { hint: 'upgrade the cluster, and run the restore again' });
+    if (clusterVersionOf(stores) >= version) return;
+    const text = `the backup needs ${versionRefusal(version, stores)}`;
+    throw new BackupError('restoreRefused', text, {
+      hint: 'upgrade the cluster and run the restore again, or restore with the release that wrote the data',
+    });
   }
 
   async put(columnFamily: string, pairs: readonly Pair[], signal: AbortSignal): Promise<void> {

@@ -1,6 +1,7 @@
 import type { flotillapb, raft_serverpb } from '@flotilla/protocol';
 import { type Clock, formatTime } from '@flotilla/runtime';
 import type { OperatorClient } from '@flotilla/scheduler-client';
+import { currentVersion } from '@flotilla/scheduler-client';
 import { archiveRecordKey, decodeRecord, encodeRecord, type KnownArchive } from '../archive-record.ts';
 import { BackupError, isBackupError } from '../backup-error.ts';
 import { isMachineRecord } from '../machine-records.ts';
@@ -72,7 +73,9 @@ export async function restoreBackup(
   const { header } = file;
   const { id: backupId } = header;
   const found = options.contents ?? new BackupContents();
-  await records.requireIndexKinds(found.catalogs.withIndexKinds, signal);
+  // The changes of an archive may be of a later version than its full backup.
+  const version = file.archive === undefined ? header.clusterVersion : currentVersion;
+  if (version !== undefined) await records.requireVersion(version, signal);
   const fresh: RestoreMark = { backupId, choice: file.archive?.choice, isTrial, pages: 0 };
   const begun = await begin(records, fresh, signal);
   const isBegun = begun !== undefined;
@@ -101,8 +104,6 @@ export async function restoreBackup(
     // Complete: the last attempt was stopped just before its end.
     if (machine !== 'complete') await written.add((isWritten) => writePage(records, fresh, page, isWritten, signal));
   });
-  // Without an earlier pass the indexes are known only now. The mark stays, so the restore can go on after an upgrade.
-  if (options.contents === undefined) await records.requireIndexKinds(found.catalogs.withIndexKinds, signal);
   if (machine === 'taken') {
     const leap = found.leap.record(succession.timestampMs);
     await records.restoreMachine({ backupId, isLast: true, records: [leap] }, signal);

@@ -130,8 +130,7 @@ export class ChangeRounds {
     // This survey promises nothing, and so needs no timestamp, which would cost an idle scheduler a write to its disk.
     const led = await this.#survey.take({ after, upTo: 0n }, signal);
     await this.#raw.read(led);
-    const reason =
-      wishes.findLast((wish) => wish.reason !== undefined)?.reason ?? (this.#raw.wantsMark ? 'wanted' : undefined);
+    const reason = wishes.findLast((wish) => wish.reason !== undefined)?.reason;
     const machineState = stateOf(coordinationRange, led);
     const isMachineQuiet = machineState !== undefined && machineState === this.#machineState;
     const isUnchanged = isMachineQuiet && !this.#log.hasUnmarkedBlocks && changedRanges(led).length === 0;

@@ -56,18 +56,6 @@ export class RawReader {
     return new LogPositions(reached);
   }
 
-  /** Whether the database has any raw key. */
-  async findsAny(): Promise<boolean> {
-    const { signal } = this.#parts;
-    for (const { endKey: end, startKey: start } of rawRanges) {
-      for (const columnFamily of rawFamilies) {
-        const pages = this.#database.records.scanPages({ start, end, limit: 1 }, { columnFamily, signal });
-        for await (const pairs of pages) if (pairs.length > 0) return true;
-      }
-    }
-    return false;
-  }
-
   /** Reads the log of a key's region up to the entry that the region had committed at the first answer, or since its range last changed. */
   async #readRegion(key: Uint8Array, before: LogPositions, take: TakeRawChanges | undefined) {
     const { limits, runtime, signal } = this.#parts;

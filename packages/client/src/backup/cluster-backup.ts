@@ -1,10 +1,10 @@
 import { flotillapb, physicalPartOf, timestampIn } from '@flotilla/protocol';
 import { type FileWrite, type Runtime, whenAborted } from '@flotilla/runtime';
 import {
+  clusterVersionOf,
   type OperatorClient,
   type SchedulerClient,
   timestampCallsOf,
-  unlessUnimplemented,
 } from '@flotilla/scheduler-client';
 import type { BackupSnapshot } from '../backup-snapshot-reader.ts';
 import { CancelledError, RejectedError, UnavailableError } from '../client-error.ts';
@@ -119,6 +119,7 @@ async function headerOf(source: BackupSource, signal: AbortSignal): Promise<flot
     format: backupFormat,
     id: Uint8Array.from({ length: 16 }, () => runtime.random.integer(0, 256)),
     clusterId: schedulerClient.clusterId,
+    clusterVersion: clusterVersionOf(await schedulerClient.getAllStores(signal)),
     timeMs,
     timestampMs: physicalPartOf(timestampIn(await times.allocateTimestamps(1, signal))),
     safePointMs: await times.getGcSafePoint(signal),
@@ -133,9 +134,9 @@ async function heritageOf(
   signal: AbortSignal,
 ): Promise<Pick<flotillapb.BackupHeader, 'formerClusterIds' | 'settings' | 'schedulers'>> {
   const { formerClusterIds = [] } = await operators.getMembers(signal);
-  const settings = await unlessUnimplemented(operators.listSettings(signal), []);
+  const settings = await operators.listSettings(signal);
   const changed = settings.filter(({ defaultValue, value }) => value !== defaultValue);
-  const schedulers = await unlessUnimplemented(operators.listSchedulers(signal), []);
+  const schedulers = await operators.listSchedulers(signal);
   return {
     formerClusterIds,
     settings: changed.map(({ name, value }) => ({ key: name, value })),

@@ -7,13 +7,12 @@ import {
   byTransaction,
   type CallTime,
   type ClientDependencies,
-  refusalOfEarlierStore,
   reservationIn,
   TransactionError,
   yieldTo,
   yieldToReservation,
 } from '@flotilla/txn-client';
-import { clusterKeyOf, isUnknownWork, userKeyOf } from '@flotilla/txn-format';
+import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import { keyBehind } from './entry-ranges.ts';
 import { withinTime } from './timed-call.ts';
@@ -89,7 +88,6 @@ async function clearPage(
     const answer = await asked.catch(async (cause: unknown) => {
       const reserved = reservationIn(cause);
       if (reserved !== undefined) overrules = await yieldToReservation(reserved, deps, time);
-      else if (cause instanceof TransactionError && isUnknownWork(cause.message)) throw refusalOfEarlierStore(deps);
       else if (!(await order.learnFrom?.(cause, time))) throw cause;
     });
     if (answer === undefined) continue;

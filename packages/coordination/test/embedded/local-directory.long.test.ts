@@ -74,7 +74,7 @@ it('refuses a later format', async () => {
 it('believes no flipped bit of the marker: the copy repairs it, and without a copy the directory is refused', async () => {
   await (await openEmbeddedCoordination({ dataDirectory })).close();
   const whole = await readFile(inside('FLOTILLA'));
-  await writeFile(inside('FLOTILLA'), whole.toString().replace('"format":5', '"format":2'));
+  await writeFile(inside('FLOTILLA'), whole.toString().replace('"format":6', '"format":2'));
   await (await openEmbeddedCoordination({ dataDirectory })).close();
   expect(await readFile(inside('FLOTILLA'))).toEqual(whole);
   await rm(inside('FLOTILLA.copy'));
@@ -116,7 +116,7 @@ async function expectMigrated(modRevision: bigint): Promise<void> {
   await using backend = await openEmbeddedCoordination({ dataDirectory });
   expect((await backend.range({ key })).kvs).toMatchObject([{ modRevision }]);
   expect(await backend.put({ key, value: Buffer.from('Aurora') })).toEqual({ revision: modRevision + 1n });
-  expect(JSON.parse(await readFile(inside('FLOTILLA'), 'utf8'))).toMatchObject({ format: 5, isEmbedded: true });
+  expect(JSON.parse(await readFile(inside('FLOTILLA'), 'utf8'))).toMatchObject({ format: 6, isEmbedded: true });
   expect((await readdir(dataDirectory)).filter((name) => /^(raft|COORDINATION)/.test(name))).toEqual([]);
 }
 

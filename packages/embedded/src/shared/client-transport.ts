@@ -7,12 +7,11 @@ import { type DirectoryTransport, TransportLostError } from './directory-transpo
 import { openFramedChannel } from './framed-protocol.ts';
 import { type Channel, type Greeting, type Identity, methodAt, type Pulled, type SchedulerCall } from './question.ts';
 import { connectIn } from './socket-file.ts';
-import { openV8Channel } from './v8-protocol.ts';
 import { waitOf } from './waited-answer.ts';
 
 /** Whether a process holds the directory and shares it. @throws `EACCES` for the socket of another user. */
 export async function hasHolder(directory: string): Promise<boolean> {
-  const socket = (await connectIn(directory, 'frames')) ?? (await connectIn(directory, 'v8'));
+  const socket = await connectIn(directory);
   socket?.destroy();
   return socket !== undefined;
 }
@@ -40,10 +39,9 @@ export class ClientTransport implements DirectoryTransport {
     runtime: Runtime,
     signal: AbortSignal,
   ): Promise<ClientTransport | undefined> {
-    const framed = await connectIn(directory, 'frames');
-    const socket = framed ?? (await connectIn(directory, 'v8'));
+    const socket = await connectIn(directory);
     if (socket === undefined || socket.destroyed) return undefined;
-    const opening = framed === undefined ? openV8Channel(socket) : openFramedChannel(socket, greeting, runtime);
+    const opening = openFramedChannel(socket, greeting, runtime);
     const channel = await opening.finally(whenAborted(signal, () => socket.destroy()));
     if (channel !== undefined && !socket.destroyed) return new ClientTransport(socket, channel);
     socket.destroy();

@@ -2,7 +2,7 @@ import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { LocalStore } from '@flotilla/client';
 import type { CloseOptions, Runtime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { refuseOlderCluster, type SchedulerClient } from '@flotilla/scheduler-client';
 import { SharedDirectory, type SharingOptions } from './shared-directory.ts';
 import { schedulerOf } from './shared-scheduler.ts';
 
@@ -25,13 +25,19 @@ export interface OpenedDirectory {
  *
  * @throws {EngineError} with code `engineLocked` if the directory stays with a process that does not share it.
  * @throws {ClientError} `deadlineExceeded` if this process may not hold the directory and no other does; `cancelled`.
+ * @throws {UnsupportedFeatureError} if the holder runs a release before 0.8.
  */
 export async function openSharedDirectory(path: string, options: SharingOptions): Promise<OpenedDirectory> {
   // A takeover has to find the same directory, though the working directory or a link may have changed by then.
   const fixed = await realpath(path).catch(() => resolve(path));
   const directory = await SharedDirectory.open(fixed, options);
+  const schedulerClient = schedulerOf(directory);
+  await refuseOlderCluster(schedulerClient, options.signal).catch(async (error: unknown) => {
+    await directory.close();
+    throw error;
+  });
   return {
-    reach: { runtime: options.runtime, schedulerClient: schedulerOf(directory), localStore: directory },
+    reach: { runtime: options.runtime, schedulerClient, localStore: directory },
     metrics: (signal) => directory.metrics(signal),
     close: (limits) => directory.close(limits),
   };

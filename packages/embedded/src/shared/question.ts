@@ -36,7 +36,9 @@ export type Question =
 export interface Greeting {
   /** Whether the client would take over from a stand-in. */
   readonly mayHold: boolean;
-  /** Who the client is. A process of release 0.7 does not say. */
+  /** The binary version of the client. A process of release 0.8 does not say. */
+  readonly version?: number | undefined;
+  /** Who the client is. A process of a release before 0.8 does not say. */
   readonly client?: ClientInfo | undefined;
 }
 

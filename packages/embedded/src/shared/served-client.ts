@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { LocalStream } from '@flotilla/client';
 import { asBuffer } from '@flotilla/protocol';
 import { boundedClient, unknownClient } from '@flotilla/runtime';
+import { olderClientRefusal } from '@flotilla/scheduler-client';
 import type { DirectoryTransport } from './directory-transport.ts';
 import { type Greeting, type Identity, methodAt, type Pulled, type Question } from './question.ts';
 import { withWait } from './waited-answer.ts';
@@ -25,6 +26,7 @@ export class ServedClient {
   readonly #holder: Holder;
   readonly #streams = new Map<number, LocalStream>();
   #info = unknownClient;
+  #greeting: Greeting | undefined;
 
   constructor(socket: Socket, holder: Holder) {
     this.#socket = socket.unref().on('error', () => {});
@@ -39,8 +41,14 @@ export class ServedClient {
   }
 
   welcome(greeting: Greeting): Identity | undefined {
+    this.#greeting = greeting;
     this.#info = boundedClient(greeting.client);
     return this.#holder.welcome(greeting);
+  }
+
+  /** Whether the client is of release 0.8, and would take the directory over. */
+  get isEarlierPeer(): boolean {
+    return this.#greeting?.mayHold === true && this.#greeting.version === undefined;
   }
 
   cutOff(): void {
@@ -48,6 +56,9 @@ export class ServedClient {
   }
 
   async answer(question: Question): Promise<unknown> {
+    // A client that is refused at its greeting would only search on.
+    if (this.#greeting?.version === undefined && this.#greeting?.client === undefined)
+      throw Object.assign(new Error(olderClientRefusal), { code: 'invalidArgument' });
     switch (question.type) {
       case 'scheduler':
         return this.#holder.askScheduler(question.call, question.args);

@@ -6,13 +6,14 @@ import { type LocalDatabase, openLocalDatabase } from '../local-database.ts';
 import { serveFrames } from './framed-protocol.ts';
 import { type Greeting, type Identity, type SchedulerCall, schedulerCalls } from './question.ts';
 import { type Holder, ServedClient } from './served-client.ts';
-import { listenIn, type Protocol } from './socket-file.ts';
-import { serveV8 } from './v8-protocol.ts';
+import { listenIn } from './socket-file.ts';
 
 /** A holder that leaves waits for the calls under way. Only a stalled disk makes that take long. */
 const answering = { reserveMs: 300, leastMs: 500 };
 /** The holder then waits for its clients to go. */
 const parting = { leastMs: 300, usualMs: 2_000 };
+/** The peers of a holder that has gone find the next one within this time. */
+const reconnectionMs = 3_000;
 
 /** Reaches a shared directory in the process that holds it, and serves the other processes. */
 export class ServerTransport implements Holder {
@@ -22,8 +23,9 @@ export class ServerTransport implements Holder {
   readonly #onRelief: (() => void) | undefined;
   readonly #clients = new Set<ServedClient>();
   readonly #underWay = new Set<Promise<unknown>>();
-  readonly #servers: Server[] = [];
-  readonly #socketRemovals: (() => Promise<void>)[] = [];
+  #server: Server | undefined;
+  #removeSocket: (() => Promise<void>) | undefined;
+  #listensSinceMs = Number.POSITIVE_INFINITY;
 
   private constructor(local: LocalDatabase, runtime: Runtime, onRelief: (() => void) | undefined) {
     const { localStore, schedulerClient } = local;
@@ -39,6 +41,9 @@ export class ServerTransport implements Holder {
    * A holder with `onRelief` is a stand-in: it serves no process that may hold the directory itself, and calls `onRelief` when one comes.
    * `prepare` runs before anything is served or collected, and closes the database if it fails.
    *
+   * A directory of release 0.8 keeps its format while a program of that release may have to hold it: under a stand-in, and after a takeover
+   * until all peers are upgraded.
+   *
    * @throws {EngineError} with code `engineLocked` while another process has the directory.
    */
   static async open(
@@ -47,15 +52,18 @@ export class ServerTransport implements Holder {
     onRelief?: () => void,
     prepare?: (local: LocalDatabase) => Promise<void>,
     versionLifetimeMs?: number,
+    isTakeover = false,
   ): Promise<ServerTransport> {
     const clientName = runtime.describeClient?.().name;
-    const local = await openLocalDatabase(directory, versionLifetimeMs, { catchesUp: true, clientName });
+    let hasOnlyUpgradedPeers = (): boolean => false;
+    const mayMark = (): boolean => onRelief === undefined && (!isTakeover || hasOnlyUpgradedPeers());
+    const local = await openLocalDatabase(directory, versionLifetimeMs, { catchesUp: true, clientName, mayMark });
     await prepare?.(local);
     await local.beginServing();
     const transport = new ServerTransport(local, runtime, onRelief);
+    hasOnlyUpgradedPeers = () => transport.#hasOnlyUpgradedPeers;
     try {
-      await transport.#listen(directory, 'frames');
-      await transport.#listen(directory, 'v8');
+      await transport.#listen(directory);
     } catch (error) {
       await transport.close();
       throw error;
@@ -100,7 +108,7 @@ export class ServerTransport implements Holder {
     try {
       // The other processes are served meanwhile.
       await this.#local.upkeep.beforeClose(closing);
-      for (const server of this.#servers) server.close();
+      this.#server?.close();
       for (const client of this.#clients) client.isListenedTo = false;
       await closing.step(answering).wait(Promise.allSettled(this.#underWay));
       // The answers are sent by now.
@@ -108,22 +116,27 @@ export class ServerTransport implements Holder {
       for (const client of this.#clients) client.dismiss();
       await closing.step(parting).wait(Promise.all([...this.#clients].map(({ gone }) => gone)));
       for (const client of this.#clients) client.cutOff();
-      for (const remove of this.#socketRemovals) await remove();
+      await this.#removeSocket?.();
     } finally {
       await this.#local.close(closing);
     }
   }
 
-  async #listen(directory: string, protocol: Protocol): Promise<void> {
+  get #hasOnlyUpgradedPeers(): boolean {
+    const haveAllCome = this.#runtime.clock.monotonicMs() - this.#listensSinceMs >= reconnectionMs;
+    return haveAllCome && ![...this.#clients].some(({ isEarlierPeer }) => isEarlierPeer);
+  }
+
+  async #listen(directory: string): Promise<void> {
     const server = createServer((socket) => {
       const client = new ServedClient(socket, this);
       this.#clients.add(client);
       void client.gone.then(() => this.#clients.delete(client));
-      if (protocol === 'frames') serveFrames(socket, client, this.#local.runtime);
-      else serveV8(socket, client);
+      serveFrames(socket, client, this.#local.runtime);
     }).unref();
-    this.#servers.push(server);
-    this.#socketRemovals.push(await listenIn(directory, protocol, server));
+    this.#server = server;
+    this.#removeSocket = await listenIn(directory, server);
+    this.#listensSinceMs = this.#runtime.clock.monotonicMs();
     // A connection that cannot be accepted, for want of descriptors, is tried again by its client.
     server.on('error', () => {});
   }

@@ -19,6 +19,7 @@ import {
   retryPolicies,
   untilAborted,
 } from '@flotilla/runtime';
+import { currentVersion } from '@flotilla/scheduler-client';
 import { ownerOtherThanRoot } from '../directory-owner.ts';
 import type { LocalArchiveOptions } from '../local-archive.ts';
 import type { LocalDatabase } from '../local-database.ts';
@@ -66,8 +67,6 @@ const loadServer = () => import('./server-transport.ts');
 export class SharedDirectory implements LocalStore {
   clusterId = 0;
   storeId = 0;
-  /** Counts the holders that this process has lost. Its scheduler is the holder's, so it learns nothing before it has the next one. */
-  connectionChanges = 0;
   readonly #path: string;
   readonly #runtime: Runtime;
   readonly #timeoutMs: number;
@@ -212,7 +211,11 @@ export class SharedDirectory implements LocalStore {
   async #connect(signal: AbortSignal): Promise<ClientTransport | undefined> {
     this.#wasDenied = false;
     try {
-      const greeting = { mayHold: this.#role === 'peer', client: this.#runtime.describeClient?.() };
+      const greeting = {
+        mayHold: this.#role === 'peer',
+        version: currentVersion,
+        client: this.#runtime.describeClient?.(),
+      };
       return await ClientTransport.open(this.#path, greeting, this.#runtime, signal);
     } catch (error) {
       // A killed holder may have left the socket. Only the directory's lock tells.
@@ -230,8 +233,16 @@ export class SharedDirectory implements LocalStore {
     try {
       const onRelief = this.#role === 'standIn' ? this.#yield : undefined;
       // By the time of a takeover, another process may have set another lifetime.
-      const lifetimeMs = this.storeId === 0 ? this.#versionLifetimeMs : undefined;
-      return await ServerTransport.open(this.#path, this.#runtime, onRelief, this.#startArchive, lifetimeMs);
+      const isTakeover = this.storeId !== 0;
+      const lifetimeMs = isTakeover ? undefined : this.#versionLifetimeMs;
+      return await ServerTransport.open(
+        this.#path,
+        this.#runtime,
+        onRelief,
+        this.#startArchive,
+        lifetimeMs,
+        isTakeover,
+      );
     } catch (error) {
       if (hasCode(error, 'engineLocked')) return undefined;
       throw error;
@@ -261,7 +272,6 @@ export class SharedDirectory implements LocalStore {
   #forget(lost: DirectoryTransport): void {
     if (this.#transport !== lost) return;
     this.#transport = undefined;
-    this.connectionChanges += 1;
     if (this.#role === 'peer') this.#find().catch(() => {});
   }
 
@@ -284,7 +294,6 @@ export class SharedDirectory implements LocalStore {
   #leave(options?: CloseOptions): Promise<void> | undefined {
     const transport = this.#transport;
     this.#transport = undefined;
-    this.connectionChanges += 1;
     if (leavers.delete(this.#leaveAtExit) && leavers.size === 0) process.off('beforeExit', leaveAll);
     if (transport !== undefined) this.#leaving = transport.close(options);
     return this.#leaving;

@@ -1,5 +1,5 @@
-// The sockets at which the holder of a shared directory serves the other processes. Only the process that has the directory's lock
-// makes or removes them. On Windows each is a named pipe, to which only its owner and administrators may write.
+// The socket at which the holder of a shared directory serves the other processes. Only the process that has the directory's lock
+// makes or removes it. On Windows it is a named pipe, to which only its owner and administrators may write.
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -9,22 +9,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasCode, renameFile } from '@flotilla/runtime';
 
-/** Each protocol has a socket of its own. */
-export type Protocol = 'frames' | 'v8';
-
-const socketNames = { frames: 'shared2.sock', v8: 'shared.sock' } as const;
-const pipePrefixes = { frames: 'flotilla2', v8: 'flotilla' } as const;
+const socketName = 'shared2.sock';
+const pipePrefix = 'flotilla2';
 const draftFolder = 'shared.new';
 /** A socket's path has at most 103 bytes on macOS and 107 on Linux. This leaves room for the names above. */
 const maxFolderBytes = 88;
 const isWindows = process.platform === 'win32';
 
 /** Listens at the socket of a directory, in the place of one that a killed holder has left. Returns the function that removes it. */
-export async function listenIn(directory: string, protocol: Protocol, server: Server): Promise<() => Promise<void>> {
+export async function listenIn(directory: string, server: Server): Promise<() => Promise<void>> {
   // Without `exclusive`, the primary of node:cluster would listen for its worker.
   const listen = (path: string) => once(server.listen({ path, exclusive: true }), 'listening');
-  if (isWindows) return listen(await pipeOf(directory, protocol)).then(() => async () => {});
-  const socketName = socketNames[protocol];
+  if (isWindows) return listen(await pipeOf(directory)).then(() => async () => {});
   // The socket is made where nobody else can reach it, and gets its name once it is private.
   const folder = join(directory, draftFolder);
   await rm(folder, { recursive: true, force: true });
@@ -36,16 +32,16 @@ export async function listenIn(directory: string, protocol: Protocol, server: Se
   return () => rm(join(directory, socketName), { force: true });
 }
 
-/** Connects to a socket of a directory; `undefined` if nobody takes connections there now. @throws `EACCES` for that of another user. */
-export async function connectIn(directory: string, protocol: Protocol): Promise<Socket | undefined> {
+/** Connects to the socket of a directory; `undefined` if nobody takes connections there now. @throws `EACCES` for that of another user. */
+export async function connectIn(directory: string): Promise<Socket | undefined> {
   const dial = async (path: string): Promise<Socket> => {
     const socket = connect(path);
     await once(socket, 'connect');
     return socket.on('error', () => {});
   };
   try {
-    if (isWindows) return await dial(await pipeOf(directory, protocol));
-    return await byShortPath(directory, (path) => dial(join(path, socketNames[protocol])));
+    if (isWindows) return await dial(await pipeOf(directory));
+    return await byShortPath(directory, (path) => dial(join(path, socketName)));
   } catch (error) {
     if (hasCode(error, 'ENOENT', 'ENOTDIR', 'ECONNREFUSED', 'ECONNRESET', 'EAGAIN')) return undefined;
     throw error;
@@ -72,7 +68,7 @@ async function byShortPath<Result>(directory: string, use: (path: string) => Pro
 }
 
 /** The links in the path are resolved now, because the directory may not have existed when it was opened. */
-async function pipeOf(directory: string, protocol: Protocol): Promise<string> {
+async function pipeOf(directory: string): Promise<string> {
   const path = (await realpath(directory)).toLowerCase();
-  return `\\\\.\\pipe\\${pipePrefixes[protocol]}-${createHash('sha256').update(path).digest('hex')}`;
+  return `\\\\.\\pipe\\${pipePrefix}-${createHash('sha256').update(path).digest('hex')}`;
 }

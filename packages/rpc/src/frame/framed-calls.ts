@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { callOpening, type MethodDefinition } from '@flotilla/protocol';
+import { callOpening, type MethodDefinition, wholeCallOpening } from '@flotilla/protocol';
 import { hostOf, portOf, type Runtime, untilAborted } from '@flotilla/runtime';
 import { maxReceivedBytes } from '../limits.ts';
 import { CallChannel } from './call-channel.ts';
@@ -130,7 +130,7 @@ export class FramedCalls {
     const { address, clusterId = 0, isPatient, keepaliveTimeMs, keepaliveTimeoutMs, runtime } = this.#options;
     const place = { host: hostOf(address), port: portOf(address), clusterId };
     return openFramedConnection(
-      { ...common, ...place, isPatient, keepaliveTimeMs, keepaliveTimeoutMs, runtime },
+      { ...common, ...place, opening: wholeCallOpening, isPatient, keepaliveTimeMs, keepaliveTimeoutMs, runtime },
       events,
     );
   }

@@ -10,7 +10,7 @@ import { checkSplitCount, checkSplitParts, splitAnswer } from '../split-exchange
 import { followLineage, registeredLineage } from '../store-lineage.ts';
 import { mergeStore, refuseTombstone } from '../store-record.ts';
 import { checkTimestampCount } from '../timestamp-count.ts';
-import { withConfirmedVersion, withLaterVersions } from '../version/recorded-version.ts';
+import { withLaterVersions, withSupportedVersions } from '../version/recorded-version.ts';
 import { wantedSizeOf } from '../wanted-size.ts';
 import { type MockRegion, MockRegionTable } from './mock-region-table.ts';
 import { MockSchedulerClient } from './mock-scheduler-client.ts';
@@ -110,8 +110,7 @@ export class MockScheduler {
 
   getAllStores(): metapb.Store[] {
     this.#refuseUnlessBootstrapped();
-    // No earlier scheduler has written these records, so that each is as its store gave it.
-    const stores = [...this.#stores.values()].map((store) => withConfirmedVersion(store, store));
+    const stores = [...this.#stores.values()].map(withSupportedVersions);
     return stores.sort((left, right) => left.id - right.id);
   }
 

@@ -1,16 +1,4 @@
-// The directory of a node inside a program. It is a storage node's, of which these parts are used:
-//
-//   FLOTILLA       the marker, with its copy. It is written once all databases exist; from then on none of them may be new.
-//   kv/            data and region states
-//   log/           raft logs, in segment files
-//   scheduler/     the scheduler's database
-//   snapshots/     snapshots of regions
-//   SESSIONS       the leases of a process that has the directory alone; see `session-file.ts`
-//   UPKEEP         how far the periodic duties have come; see `upkeep-file.ts`
-//
-// The directories of earlier versions, whose marker is COORDINATION, are taken over when they are opened.
-import { existsSync } from 'node:fs';
-import { realpath, rm } from 'node:fs/promises';
+import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   checkDatabaseMark,
@@ -19,14 +7,13 @@ import {
   type Engine,
   EngineError,
   embeddedMarkerFields,
-  hasFormerMarker,
   keepNodeDirectoryPrivate,
   LogEngine,
+  migrateDirectory,
   NodeLogDisk,
   nodeFormats,
   openClassicLevelEngine,
   readDirectoryMarker,
-  takeOverDirectory,
   unfinishedRestoreOf,
   writeDirectoryMarker,
 } from '@flotilla/engine';
@@ -64,13 +51,16 @@ export async function openLocalDirectory(
   directory: string,
   { clock, logger }: Pick<Runtime, 'clock' | 'logger'>,
   onOpen: (engine: Engine) => void,
+  mayMark?: DirectoryFormat['mayMark'],
 ): Promise<LocalDirectory> {
   const unfinished = unfinishedRestoreOf(directory);
   if (unfinished !== undefined) throw new UnfinishedRestoreError('restoreRefused', `${unfinished} (${directory})`);
   await makeDirectory(directory);
   // A symbolic link may be pointed elsewhere while the databases are open.
   const path = await realpath(directory);
-  if (isEarlier(path)) await takeOverDirectory(path, clock);
+  // A directory that is refused stays as it is.
+  await readMarker(path);
+  await migrateDirectory(path, clock);
   const openLevel = async (name: string, createIfMissing: boolean): Promise<Engine> => {
     const writeBufferBytes = name === 'kv' ? kvWriteBufferBytes : undefined;
     const engine = await openClassicLevelEngine({
@@ -104,10 +94,8 @@ export async function openLocalDirectory(
   const format = marker?.format ?? nodeFormats.latest;
   if (isNew || marker.damage !== undefined) await mark(format);
   await removeDrafts(path);
-  const formerLogs = join(path, 'raft');
-  if (existsSync(formerLogs)) await rm(formerLogs, { recursive: true, force: true });
   const snapshotDirectory = join(path, 'snapshots');
-  return { path, kvEngine, raftEngine, schedulerEngine, snapshotDirectory, directoryFormat: { format, mark } };
+  return { path, kvEngine, raftEngine, schedulerEngine, snapshotDirectory, directoryFormat: { format, mark, mayMark } };
 }
 
 async function makeDirectory(directory: string): Promise<void> {
@@ -119,13 +107,6 @@ async function makeDirectory(directory: string): Promise<void> {
     const message = 'a database needs a directory, but this path is a file or lies below one';
     throw new EngineError('engineIo', message, directory, { cause });
   }
-}
-
-/** Whether an earlier version wrote the directory. Format 1 may have left its raft logs without a marker. */
-function isEarlier(path: string): boolean {
-  const has = (name: string): boolean => existsSync(join(path, name));
-  const { markerName } = nodeFormats;
-  return hasFormerMarker(path) || (has('raft') && !has(markerName) && !has(`${markerName}.copy`));
 }
 
 /** Reads the marker, and refuses one that rules out serving alone. */

@@ -30,6 +30,8 @@ export interface LocalNodeOptions {
   readonly servesOnlyThisProcess?: boolean | undefined;
   /** Promises that the caller gives its periodic duties to `shortRuns`. */
   readonly catchesUp?: boolean | undefined;
+  /** As that of a `DirectoryFormat`. */
+  readonly mayMark?: (() => boolean) | undefined;
 }
 
 /** A store and its scheduler in this process, without a socket: a cluster of one. */
@@ -70,13 +72,15 @@ export async function openLocalNode(options: LocalNodeOptions): Promise<LocalNod
 }
 
 async function openParts(
-  { catchesUp, dataDirectory, machines, runtime, servesOnlyThisProcess, storeConfig = {} }: LocalNodeOptions,
+  { catchesUp, dataDirectory, machines, mayMark, runtime, servesOnlyThisProcess, storeConfig = {} }: LocalNodeOptions,
   closing: (() => Promise<void>)[],
   close: () => Promise<void>,
 ): Promise<LocalNode> {
   const onOpen = (part: { close(): Promise<void> }): void => void closing.push(() => part.close());
   const { path, schedulerEngine, ...storage } =
-    dataDirectory === undefined ? memoryStorage(runtime) : await openLocalDirectory(dataDirectory, runtime, onOpen);
+    dataDirectory === undefined
+      ? memoryStorage(runtime)
+      : await openLocalDirectory(dataDirectory, runtime, onOpen, mayMark);
   const core = await openLocalScheduler(schedulerEngine, runtime, onOpen, dataDirectory);
   let predecessors: Predecessors | undefined;
   if (path !== undefined && servesOnlyThisProcess === true) {

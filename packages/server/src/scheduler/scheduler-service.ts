@@ -1,7 +1,7 @@
 import { metapb, physicalPartOf, schedulerpb, timestampIn } from '@flotilla/protocol';
 import { type CallContext, type GrpcService, serveUnary } from '@flotilla/rpc/server';
 import type { RegionView, SchedulerCore } from '@flotilla/scheduler';
-import { describeOperator, SchedulerError, withConfirmedVersion } from '@flotilla/scheduler-client';
+import { describeOperator, SchedulerError } from '@flotilla/scheduler-client';
 import { senderOf } from '../access/sender.ts';
 import { required, type ServeSchedulerCall, schedulerCalls } from './scheduler-call.ts';
 import { SchedulerStreams } from './scheduler-streams.ts';
@@ -78,7 +78,7 @@ function identityCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
       return {};
     }),
     unary(Scheduler.getAllStores, async (request) => {
-      const stores = core.getAllStores().map(({ stats, store }) => withConfirmedVersion(store, stats));
+      const stores = core.getStoreRecords();
       return {
         stores: request.excludeTombstoneStores
           ? stores.filter((store) => store.state !== metapb.StoreState.Tombstone)

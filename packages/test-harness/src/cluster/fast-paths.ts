@@ -36,9 +36,6 @@ export function withOpenCommands(inner: StoreChannels, hits: FastPathHits): Stor
     },
   });
   return {
-    get connectionChanges() {
-      return inner.connectionChanges;
-    },
     async attempt(storeId, method, request, signal, timeoutMs) {
       const outcome = await inner.attempt(storeId, method, request, signal, timeoutMs);
       if (outcome.type === 'answered') open.set(storeId, commandsTo(storeId));

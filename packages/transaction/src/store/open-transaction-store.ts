@@ -3,7 +3,7 @@ import type { Engine } from '@flotilla/engine';
 import { createRaftRegionStorage, TransactionStore, type TransactionStoreOptions } from '@flotilla/mvcc';
 import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { ClusterVersionTracker, type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
+import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { TimestampSource } from '@flotilla/txn-client';
 import { firstTimestampOf } from '@flotilla/txn-format';
 import { IndexAgent } from './index-agent.ts';
@@ -34,19 +34,13 @@ export interface OpenTransactionStoreOptions
 export function openTransactionStore(options: OpenTransactionStoreOptions): TransactionStore {
   const { channels, limits, runtime, schedulerClient, store } = options;
   const timestamps = new TimestampSource(schedulerClient, runtime.timers);
-  const clusterVersion = new ClusterVersionTracker(schedulerClient, runtime);
   const indexAgent = new IndexAgent(options, (request) => transactions.scan(request));
   const transactions: TransactionStore = new TransactionStore({
     indexAgent,
     arbiter: new LockArbiter({ channels, runtime, schedulerClient }, timestamps),
     watermarks: new LeaderWatermarks({ channels, runtime, schedulerClient }),
-    features: {
-      allows: (feature) => clusterVersion.allows(feature),
-      // Without the feature the store goes on in the former layout.
-      refresh: (feature) => clusterVersion.require(feature)?.catch(() => {}),
-    },
     defaultLifetimeMs: options.defaultLifetimeMs,
-    hasHistoryFamily: options.hasHistoryFamily,
+    hasHistoryFamily: options.hasHistoryFamily ?? true,
     kvEngine: options.kvEngine,
     limits,
     pushdownWorker: options.pushdownWorker,

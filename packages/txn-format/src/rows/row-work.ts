@@ -93,11 +93,6 @@ export function unmarked(json: unknown): unknown {
   return (json as { readonly comparisons?: unknown }).comparisons ?? json;
 }
 
-/** Whether the message of a refusal says that a store does not know the form of the work. */
-export function isUnknownWork(message: string): boolean {
-  return /\b(?:where|aggregate): malformed$/.test(message);
-}
-
 function withinSize(what: string, bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (bytes.length <= maxBytes) return bytes;
   throw new RowWorkError(`${what}: ${bytes.length} bytes, the limit is ${maxBytes}`);

@@ -1,7 +1,7 @@
 // Long pushdown scans, which a few keys reach through tiny pages. The stores run their worker in line.
-import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
+import type { StoreChannels } from '@flotilla/client';
 import type { EngineSnapshot } from '@flotilla/engine';
-import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, prefixEnd } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
 import { headerOf, mergeCommand, ProtocolClient, TestCluster, userOf } from '@flotilla/test-harness';
@@ -213,17 +213,6 @@ test('a pushdown scan stops when its caller does', async () => {
   const sent = scans.sent.length;
   await cluster.sleep(5_000);
   expect(scans.sent.length).toBeLessThanOrEqual(sent + 4);
-});
-
-test('a store that has gone back to release 0.8 refuses a condition, and the client says why', async () => {
-  const response = kvrpcpb.PassResponse.create({ refusal: 'where: malformed' });
-  const first = intercepting('KvPass', async (send, count) =>
-    count === 1 ? ({ type: 'answered', response } as AttemptOutcome<never>) : send(),
-  );
-  const { accounts, cluster } = await start(1, first);
-  const range = { where: { n: gte(10) } };
-  await expect(cluster.run(accounts.count(range))).rejects.toMatchObject({ code: 'unsupported' });
-  expect(await cluster.run(accounts.count(range))).toBe(110);
 });
 
 test('a store refuses a pushdown scan over what its user may not read, and a malformed one', async () => {

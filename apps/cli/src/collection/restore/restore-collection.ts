@@ -58,10 +58,6 @@ async function restoreFrom(
       await begun.checkTarget();
       await withSavedCollection(context, { source, name: args.in, moment }, async (saved) => {
         // An index is built after the entries are written, which is too late for a refusal.
-        const hasIndexKinds = saved.indexes.some(({ options }) =>
-          [options.on].flat().some((on) => typeof on !== 'string'),
-        );
-        if (hasIndexKinds) await (await connection.records()).requireIndexKinds([args.in], interrupt);
         if (saved.count > 0 || saved.indexes.length > 0) return begun.run(saved);
         const text = `the source has no collection ${JSON.stringify(args.in)} as of ${at}`;
         throw new CommandError(text, exitCode.notFound);
