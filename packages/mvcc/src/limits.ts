@@ -43,6 +43,19 @@ export const defaultTransactionLimits = {
   valuesReadTogether: 32,
   /** A scan ends early, and says so, once its pairs are as large as this. */
   bytesPerScan: 4 * mib,
+  /** The column cache of all regions of a store, at about 10 bytes a row and 2 to 10 more for each column; 0 turns it off. */
+  columnBytes: 128 * mib,
+  /** The rows of a new chunk, at most 16,384. A range with fewer than `minRowsPerChunk` is read each time. */
+  rowsPerChunk: 4_096,
+  minRowsPerChunk: 256,
+  /** A chunk is dropped once more of its keys have changed since its last query. */
+  changedKeysPerChunk: 1_024,
+  /** The latest changes of a chunk behind which an older snapshot can still use that chunk. */
+  foldedKeysPerChunk: 64,
+  /** The keys of a chunk that a query reads one by one, because they are locked, expired or unusual. With more it takes the row path. */
+  rowReadsPerChunk: 256,
+  /** A query on columns lets other work run after this time. */
+  cachedSliceMs: 2,
   /** The entries and the catalog that a lookup gets with its rows, which holds up the thread; 0 turns that off. */
   followedRows: 257,
   /** The commits in a block of a `CommitList`. */

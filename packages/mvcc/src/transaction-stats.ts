@@ -32,6 +32,8 @@ export interface TransactionStats {
   readonly longestLockWaitSeconds?: number;
   /** Reservations that have their keys, at the moment. A reservation counts once for each region. */
   readonly heldClaims?: number;
+  /** The memory of the column cache. */
+  readonly columnCacheBytes?: number;
   /** How often each shortcut was taken. */
   readonly shortcutHits: Readonly<ShortcutHits>;
 }
@@ -80,6 +82,9 @@ export function createShortcutHits() {
     historyPasses: 0,
     /** Entries of `KnownGarbage` that were collected. */
     listedGarbage: 0,
+    /** Rows that queries took from the column cache, and changed keys that were folded into its chunks. */
+    cachedRows: 0,
+    foldedRows: 0,
   };
 }
 
@@ -88,7 +93,7 @@ export type ShortcutHits = ReturnType<typeof createShortcutHits>;
 
 type Counter = Exclude<
   keyof TransactionStats,
-  'latchedKeys' | 'waitingClients' | 'longestLockWaitSeconds' | 'heldClaims' | 'shortcutHits'
+  'latchedKeys' | 'waitingClients' | 'longestLockWaitSeconds' | 'heldClaims' | 'columnCacheBytes' | 'shortcutHits'
 >;
 
 /** Counts the outcomes of requests, by their responses. */

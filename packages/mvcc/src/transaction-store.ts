@@ -174,6 +174,7 @@ export class TransactionStore {
     this.nearby.close();
     this.#backgroundScans.close();
     this.#garbageCollector.close();
+    this.#steps.knowledge.closeColumns();
     this.#arbiter?.close();
     void this.#pushdown.close();
   }
@@ -193,6 +194,7 @@ export class TransactionStore {
       this.#reservations.forget(regionId);
       this.#steps.waiters.forget(regionId);
       this.#steps.knowledge.forgetGarbage(regionId);
+      this.#steps.knowledge.forgetColumns(regionId);
     }
     this.#steps.waiters.wakeAll();
     this.entries.endWaits();
@@ -206,6 +208,7 @@ export class TransactionStore {
       waitingClients: waiters.size,
       longestLockWaitSeconds: (this.lockDiagnostics.longestWait()?.forMs ?? 0) / 1_000,
       heldClaims: this.#reservations.heldCount,
+      columnCacheBytes: this.#steps.knowledge.columnBudget.bytes,
       shortcutHits: { ...hits },
     };
   }
@@ -558,6 +561,8 @@ export class TransactionStore {
     const decide = ({ changes }: RequestScope, view: RegionView) => {
       const { tombstones, savedTombstones } = this.#steps.knowledge.memory(view);
       this.#backgroundScans.forget(view.regionId);
+      // A chunk has the keys and fields of deleted rows until it is made again.
+      this.#steps.knowledge.forgetColumns(view.regionId);
       tombstones.clear();
       savedTombstones.purge(changes);
       return create();

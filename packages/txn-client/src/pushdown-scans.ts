@@ -48,12 +48,12 @@ export class PushdownScans {
   async scanRange(
     clusterKey: Uint8Array,
     scan: kvrpcpb.ScanRequest,
-    { isLong = false, wantsMiddle = false }: ScanPage,
+    { isLong = false, isUnchecked, wantsMiddle = false }: ScanPage,
     selection: PushdownSelection | undefined,
     time: CallTime,
   ): Promise<ScanAnswer | undefined> {
     if (!isReservedRange(scan.startKey, scan.endKey) || !(await this.#isOffered(selection, time))) return undefined;
-    const fields = { ...scan, ...this.#orderOf(selection), isLong, wantsMiddle };
+    const fields = { ...scan, ...this.#orderOf(selection), isLong, isUnchecked, wantsMiddle };
     return this.#ask(clusterKey, (context) => ({ ...fields, context }), weightOfRange(undefined), time);
   }
 
@@ -137,11 +137,11 @@ export class PushdownScans {
       undefined,
       weight,
     );
-    const { errors, examined, middleKey, refusal, resumeKey, totals } = response;
+    const { cached, errors, examined, middleKey, refusal, resumeKey, totals } = response;
     if (refusal !== '') throw new TransactionError('invalidArgument', refusal);
     const pairs =
       errors.length > 0 ? errors.map((error) => kvrpcpb.KvPair.create({ error })) : unpackPairs(response.packedPairs);
-    return { region, response: kvrpcpb.ScanResponse.create({ pairs, resumeKey }), totals, middleKey, examined };
+    return { region, response: kvrpcpb.ScanResponse.create({ pairs, resumeKey }), totals, middleKey, examined, cached };
   }
 
   #orderOf(selection: PushdownSelection | undefined): Order | undefined {

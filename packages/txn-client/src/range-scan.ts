@@ -37,6 +37,8 @@ export interface ScanPage {
   readonly isLong?: boolean | undefined;
   /** Asks the store for a key at which the rest can be split. */
   readonly wantsMiddle?: boolean | undefined;
+  /** Whether no `ScanMarks` need the answers to be short. */
+  readonly isUnchecked?: boolean | undefined;
 }
 
 /** A page as one region has answered it. */
@@ -47,6 +49,8 @@ export interface ScanAnswer {
   readonly totals?: Uint8Array | undefined;
   /** The pairs from which the store has selected, if it tells. */
   readonly examined?: number | undefined;
+  /** Those of them that came from the leader's column cache. */
+  readonly cached?: number | undefined;
   /** A user's key at which the rest of the region can be split; may be empty. */
   readonly middleKey?: Uint8Array | undefined;
 }

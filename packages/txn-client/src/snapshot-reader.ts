@@ -396,7 +396,13 @@ export class SnapshotReader {
     return askInOrder(page, async (key) => {
       const mayPushDown = selection !== undefined || isPlain;
       const answer = mayPushDown
-        ? await this.#pushdownScans().scanRange(key, request, page, selection, time)
+        ? await this.#pushdownScans().scanRange(
+            key,
+            request,
+            { ...page, isUnchecked: this.memory.marks === undefined },
+            selection,
+            time,
+          )
         : undefined;
       return answer ?? this.#scanInstead(key, request, selection, time);
     });
@@ -456,8 +462,8 @@ function asksFor(page: ScanPage, range: ByteRange, limit: number): boolean {
   return isAlike && page.limit === limit && hasSameEnd && compareKeys(start, range.start) === 0;
 }
 
-function noteExamined({ examined, response }: ScanAnswer): void {
-  currentCall()?.noteExamined(examined ?? response.pairs.length);
+function noteExamined({ cached, examined, response }: ScanAnswer): void {
+  currentCall()?.noteExamined(examined ?? response.pairs.length, cached);
 }
 
 function hasError({ error }: kvrpcpb.GetResponse): boolean {

@@ -100,8 +100,17 @@ export { isUnknownForm, packPatches, patchStored, type SentPatch, unpackPatches 
 export { queueCollectionPrefix } from './queue-name.ts';
 export { maxBatchGets, maxBatchScans } from './read-batch.ts';
 export { type NamedRange, type ReservationPlace, ReservationQueue, type ReservedKeys } from './reservation-queue.ts';
-export { type Ordering, rowAsJson, type SortedRow, type SortField, sortedRowRule } from './rows/best-rows.ts';
+export {
+  type BestRows,
+  type Ordering,
+  rowAsJson,
+  type SortedRow,
+  type SortField,
+  sortedRowRule,
+  sortFieldOf,
+} from './rows/best-rows.ts';
 export { type Condition, ConditionBudget, decodeCondition, encodeCondition } from './rows/condition.ts';
+export { fieldOf } from './rows/field-column.ts';
 export {
   type FieldReaders,
   fieldTestOf,
@@ -114,7 +123,7 @@ export {
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';
 export { PushdownSelection, type RowOrder } from './rows/pushdown-selection.ts';
 export { type Field, RowWorkError, rowWorkLimits } from './rows/row-work.ts';
-export { type GroupOrder, type GroupTotals, Totals } from './rows/totals.ts';
+export { type GroupOrder, type GroupTotals, groupReaderOf, Totals } from './rows/totals.ts';
 export {
   countOnly,
   decodeTotalsSpec,
@@ -160,4 +169,4 @@ export { asReadFromJson, asWrittenInJson, parseExactJson } from './values/json-d
 export { type Comparable, isComparable, type Kind, kindOf, type OrderedTemporal } from './values/kind.ts';
 export { compareValues, identityOf, nanosecondsOf } from './values/order.ts';
 export { fieldAt, isFieldPath, namesOf, pathOf } from './values/path.ts';
-export { compareTimes, type Time, timeOfField, timeOfLimit } from './values/time.ts';
+export { compareTimes, hasOrdinaryYear, type Time, timeOfField, timeOfLimit } from './values/time.ts';

@@ -25,6 +25,8 @@ export interface SlowCall {
   readonly runs: number;
   /** The entries and the rows of indexes that were read for it, in the nodes or in this program. */
   readonly examinedRows: number;
+  /** The examined rows that came from a leader's column cache, at a small part of the cost. */
+  readonly cachedRows: number;
   readonly returnedRows: number;
   /** The code of its error, if it has failed. */
   readonly error?: string;

@@ -219,7 +219,7 @@ export class CallObserver {
 
 function factsOf(
   { data, operation }: Detail,
-  { collections, examinedRows, runs, spentMs }: CallRecord,
+  { cachedRows, collections, examinedRows, runs, spentMs }: CallRecord,
   durationMs: number,
   returnedRows: number,
   failure: Failure,
@@ -234,6 +234,7 @@ function factsOf(
     schedulerMs: rounded(spentMs.scheduler),
     runs: Math.max(1, runs),
     examinedRows,
+    cachedRows,
     returnedRows,
   };
   if (collections !== undefined) facts.collections = [...collections];

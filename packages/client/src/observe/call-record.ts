@@ -25,6 +25,7 @@ export class CallRecord {
   /** How often a closure or a transaction of the call has run. */
   runs = 0;
   examinedRows = 0;
+  cachedRows = 0;
   /** The rows that the calls within this one have returned. */
   innerRows = 0;
   /** The collections of the calls within this one. */
@@ -70,10 +71,11 @@ export class CallRecord {
     if (!this.#hasEnded) this.runs += 1;
   }
 
-  noteExamined(rows: number): void {
+  noteExamined(rows: number, cached = 0): void {
     if (this.#hasEnded) return;
     this.examinedRows += rows;
-    this.#outer?.noteExamined(rows);
+    this.cachedRows += cached;
+    this.#outer?.noteExamined(rows, cached);
   }
 
   noteCollection(collection: string | undefined): void {

@@ -95,6 +95,7 @@ function endAttributes(facts: CallFacts, plan: CallPlan, { place }: Operation): 
   // The conventions for messaging have no name for this.
   attributes[place.queue === undefined ? 'db.response.returned_rows' : 'flotilla.returned_rows'] = facts.returnedRows;
   attributes['flotilla.examined_rows'] = facts.examinedRows;
+  attributes['flotilla.cached_rows'] = facts.cachedRows;
   attributes['flotilla.runs'] = facts.runs;
   attributes['flotilla.time.admission_ms'] = facts.admissionMs;
   attributes['flotilla.time.lock_ms'] = facts.lockMs;

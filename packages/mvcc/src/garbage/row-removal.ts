@@ -58,6 +58,8 @@ function removePage(region: CollectedRegion, family: StoredFamily, page: readonl
       changes.delete('write', records.clusterKey);
       if (records.markedExpiry !== undefined) records.deleteMark(changes);
     }
+    // These rows go without a commit, so no chunk hears of them.
+    if (keys.length > 0) region.steps.knowledge.forgetColumns(region.context.regionId);
     return create({ leavesRecords });
   };
   return region.steps.change(region, create, { keys, decide, isGroup: true });

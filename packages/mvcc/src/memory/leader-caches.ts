@@ -38,6 +38,7 @@ export class LeaderCaches {
     this.#knowledge.noteWrite(view.regionId);
     for (const name of names) this.known.forget(name);
     const free = memory.locked.noteProposed(changes);
+    memory.columns.noteProposed(entries);
     if (addsData) memory.savedTombstones.cut(names, changes);
     memory.conversion.noteProposed(view, changes);
     if (entries.length > 0) memory.recent.propose(entries);

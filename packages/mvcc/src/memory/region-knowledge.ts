@@ -1,6 +1,8 @@
 import type { Logger, Runtime, Timers } from '@flotilla/runtime';
 import { laterOf, maxTimestamp } from '@flotilla/txn-format';
 import type { ClusterFeatures } from '../cluster-features.ts';
+import { ColumnBudget } from '../columns/column-budget.ts';
+import { RegionColumns } from '../columns/region-columns.ts';
 import { RecentChanges } from '../commits/recent-changes.ts';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
@@ -32,6 +34,7 @@ export interface LeaderMemory {
   readonly conversion: RegionConversion;
   readonly garbage: KnownGarbage;
   readonly recent: RecentChanges;
+  readonly columns: RegionColumns;
   /** No earlier leader has committed anything after this timestamp. It counts once the leader `knowsReads`. */
   began: bigint;
   /** The latest start timestamp among the writes without a snapshot that came as repetitions. */
@@ -80,6 +83,7 @@ const noKey = new Uint8Array(0);
  */
 export class RegionKnowledge {
   readonly features: ClusterFeatures;
+  readonly columnBudget: ColumnBudget;
   readonly #time: ClusterTime | undefined;
   readonly #maxReadTs: MaxReadTimestamp;
   readonly #latches: Latches;
@@ -92,6 +96,7 @@ export class RegionKnowledge {
 
   constructor({ features, hits, maxReadTs, latches, limits, runtime, time }: RegionKnowledgeOptions) {
     this.features = features;
+    this.columnBudget = new ColumnBudget(limits.columnBytes, runtime);
     this.#latches = latches;
     this.#limits = limits;
     this.#hits = hits;
@@ -153,7 +158,18 @@ export class RegionKnowledge {
   /** Forgets a region. Its next request learns everything anew, as after an election. */
   forget(regionId: number): void {
     this.forgetGarbage(regionId);
+    this.#regions.get(regionId)?.columns.close();
     this.#regions.delete(regionId);
+  }
+
+  /** Frees the chunks of a region. */
+  forgetColumns(regionId: number): void {
+    this.#regions.get(regionId)?.columns.clear();
+  }
+
+  /** Frees the chunks of all regions, for good. */
+  closeColumns(): void {
+    for (const { columns } of this.#regions.values()) columns.close();
   }
 
   /** Frees the memory that a region's `KnownGarbage` takes. */
@@ -171,6 +187,7 @@ export class RegionKnowledge {
   renew(regionId: number): void {
     const known = this.#regions.get(regionId);
     if (known !== undefined) known.isOutdated = true;
+    known?.columns.close();
   }
 
   isClean(view: RegionView): boolean {
@@ -205,6 +222,7 @@ export class RegionKnowledge {
     const isSame = known?.term === term && known.version === version;
     if (isSame && !known.isOutdated) return known;
     known?.garbage.forget();
+    known?.columns.close();
     const { isCurrent, safePoint } = readSafePoint(view);
     const savedTombstones = isSame
       ? known.savedTombstones
@@ -224,6 +242,7 @@ export class RegionKnowledge {
       garbage: new KnownGarbage(this.#limits, this.#garbage),
       locked: new LockedKeys(rangeWithin(view, noKey, noKey), this.#latches, this.#limits, this.#hits),
       recent: new RecentChanges(this.#limits),
+      columns: new RegionColumns(this.columnBudget, this.#latches, this.#limits),
       began: 0n,
       repeatedUpTo: 0n,
     };

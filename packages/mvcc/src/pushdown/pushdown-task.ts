@@ -10,13 +10,13 @@ import { rangeWithin } from '../records/key-walk.ts';
 import type { ScanHelp } from '../steps/scan.ts';
 import { createShortcutHits } from '../transaction-stats.ts';
 import { isExpiredBy, type Scanned } from '../view-scan.ts';
-import { type EncodedOrder, type RowResults, scanWithPushdown } from './row-work.ts';
+import { type RangeWork, scanWithPushdown, type WorkResults } from './row-work.ts';
 
 /** A pushdown scan, with what the leader remembered when it gave the task. Plain data. */
 export interface PushdownTask {
   readonly region: KeyRange;
   readonly request: kvrpcpb.ScanRequest;
-  readonly order: EncodedOrder;
+  readonly order: RangeWork;
   readonly limits: TransactionLimits;
   readonly mostExpired: number;
   readonly expiredUpToMs: number;
@@ -28,7 +28,7 @@ export interface PushdownTask {
 
 /** The response, and what the leader has to take in. */
 export interface PushdownResult {
-  readonly response: Scanned<RowResults>;
+  readonly response: Scanned<WorkResults>;
   readonly expired: readonly Uint8Array[];
   readonly runs: readonly TombstoneRun[];
   /** The live keys that were passed, and their bytes. */

@@ -6,24 +6,29 @@
 // epoch, and the safe point has not passed the timestamp. Otherwise the worker's result is dropped.
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
+import { LoadAdvice } from '../columns/load-advice.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { SnapshotReads } from '../snapshot-reads.ts';
 import { snapshotRefusal } from '../steps/read.ts';
 import { type Scanned, scanHere, type ViewScan } from '../view-scan.ts';
+import { type CachedScanHelp, scanWithCache } from './cached-scan.ts';
 import type { PushdownTask } from './pushdown-task.ts';
 import type { PushdownWorker } from './pushdown-worker.ts';
 import {
-  type EncodedOrder,
+  type RangeWork,
   type RowResults,
   refusalFor,
   responseOf,
   scanWithPushdown,
   selectionOf,
+  type WorkResults,
 } from './row-work.ts';
 
 const noBytes = new Uint8Array(0);
 /** What one request reads on a worker thread. The scan of a caller who has gone ends within these limits. */
 const threadLimits = { keysPerScan: 65_536, scanMs: 100 };
+/** The store's own thread decodes a page of records in one turn. */
+const maxPageBytesHere = 96 * 1024;
 
 /** The client asks again after this refusal, and the request is then read on the store's own thread, unless the worker is well. */
 const notReadByWorker = errorpb.Error.create({
@@ -36,16 +41,19 @@ export class RegionPushdown {
   readonly #steps: RegionSteps;
   readonly #reads: SnapshotReads;
   readonly #worker: PushdownWorker | undefined;
+  readonly #advice: LoadAdvice;
 
   constructor(steps: RegionSteps, reads: SnapshotReads, worker: PushdownWorker | undefined) {
     this.#steps = steps;
     this.#reads = reads;
     this.#worker = worker;
+    this.#advice = new LoadAdvice(steps.runtime.clock);
   }
 
   async scan(request: kvrpcpb.PassRequest): Promise<kvrpcpb.PassResponse> {
     const scanned = await (request.keys.length > 0 ? this.#scanKeys(request) : this.#scanRange(request));
     const {
+      cached,
       examined,
       middleKey = noBytes,
       packed: packedPairs = noBytes,
@@ -64,6 +72,7 @@ export class RegionPushdown {
       middleKey,
       refusal,
       examined,
+      cached,
     });
   }
 
@@ -81,14 +90,17 @@ export class RegionPushdown {
       keysOnly: keysOnly || (totals.length > 0 && !returnsExpiring),
       mayStop: true,
     });
+    const mostRows = request.isUnchecked === true ? Number.POSITIVE_INFINITY : threadLimits.keysPerScan;
+    const scanBy = (read: CachedScanHelp['read']) =>
+      this.#reads.scanBy(scan, (one) => scanWithCache(one, { order, mostRows, advice: this.#advice, read }));
     const worker = this.#worker;
     if (isLong && worker?.isUsable === true) {
       const untilMs = clock.monotonicMs() + (request.context?.maxExecutionDurationMs || Number.POSITIVE_INFINITY);
       const isWanted = (): boolean => clock.monotonicMs() < untilMs;
-      const scanned = await this.#reads.scanBy(scan, (one) => scanOnWorker(one, order, worker, isWanted));
+      const scanned = await scanBy((one, work) => scanOnWorker(one, work, worker, isWanted));
       if (scanned.regionError !== notReadByWorker || !isWanted()) return scanned;
     }
-    return this.#reads.scanBy(scan, (one) => scanHere(one, (...walk) => scanWithPushdown(...walk, order)));
+    return scanBy(scanOnOwnThread);
   }
 
   async #scanKeys(request: kvrpcpb.PassRequest): Promise<Scanned<RowResults>> {
@@ -118,12 +130,20 @@ export class RegionPushdown {
   }
 }
 
+function scanOnOwnThread(scan: ViewScan, work: RangeWork): Promise<Scanned<WorkResults>> {
+  const decodes = 'sources' in work || work.where.length > 0 || work.totals.length > 0;
+  const limits = decodes
+    ? { ...scan.limits, pageBytes: Math.min(scan.limits.pageBytes, maxPageBytesHere) }
+    : scan.limits;
+  return scanHere({ ...scan, limits }, (...walk) => scanWithPushdown(...walk, work));
+}
+
 async function scanOnWorker(
   scan: ViewScan,
-  order: EncodedOrder,
+  order: RangeWork,
   worker: PushdownWorker,
   isWanted: () => boolean,
-): Promise<Scanned<RowResults>> {
+): Promise<Scanned<WorkResults>> {
   const { context, expired, request, steps, view } = scan;
   const { create } = kvrpcpb.ScanResponse;
   const memory = steps.knowledge.memory(view);
@@ -148,7 +168,7 @@ async function scanOnWorker(
 
 function taskOf(
   { expiredUpToMs, limits, request, steps, view }: ViewScan,
-  order: EncodedOrder,
+  order: RangeWork,
   isOnThread: boolean,
 ): PushdownTask {
   const { locked, tombstones } = steps.knowledge.memory(view);
@@ -158,7 +178,7 @@ function taskOf(
   return {
     region: { startKey: own(view.startKey), endKey: own(view.endKey) },
     request: { ...request, context: undefined, startKey: own(request.startKey), endKey: own(request.endKey) },
-    order: { ...order, totals: own(order.totals), where: own(order.where) },
+    order: 'sources' in order ? order : { ...order, totals: own(order.totals), where: own(order.where) },
     limits: isOnThread ? { ...limits, ...threadLimits } : limits,
     mostExpired: limits.keysPerScan,
     expiredUpToMs,

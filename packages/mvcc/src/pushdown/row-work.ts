@@ -8,6 +8,8 @@ import {
   RowWorkError,
   Totals,
 } from '@flotilla/txn-format';
+import { type LoadResults, loadChunks } from '../columns/chunk-load.ts';
+import type { ColumnSource } from '../columns/column-source.ts';
 import { maxKeyErrors } from '../key-error.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { resumeKeyOf, type ScanHelp, scanRegion } from '../steps/scan.ts';
@@ -17,6 +19,12 @@ import { middleKeyOf } from './middle-key.ts';
 /** The fields of a request that say what is to be done with its pairs. */
 export type EncodedOrder = Pick<kvrpcpb.PassRequest, 'returnsExpiring' | 'totals' | 'wantsMiddle' | 'where'>;
 
+/** What is to be done with a range: the order of a request, or a load of these columns. */
+export type RangeWork = EncodedOrder | { readonly sources: readonly ColumnSource[]; readonly wantsMiddle: boolean };
+
+/** What either kind of work answers. */
+export type WorkResults = RowResults & LoadResults;
+
 /** What a pushdown scan answers beside its errors, which are the only `pairs` of its response. */
 export interface RowResults {
   readonly packed: Uint8Array<ArrayBuffer>;
@@ -24,6 +32,10 @@ export interface RowResults {
   readonly refusal: string;
   readonly middleKey: Uint8Array;
   readonly examined: number;
+  /** The number of the packed pairs. */
+  readonly returned: number;
+  /** The examined rows that were not read, because the column cache had them. */
+  readonly cached: number;
 }
 
 const noBytes = new Uint8Array(0);
@@ -44,7 +56,8 @@ export function responseOf(
   const { create } = kvrpcpb.ScanResponse;
   const errors = pairs.filter(({ error }) => error !== undefined);
   if (errors.length > 0) return create({ pairs: errors.slice(0, maxKeyErrors) });
-  return { ...create({ resumeKey }), packed: packPairs(pairs), totals: totals?.encode() ?? noBytes, examined };
+  const counts = { examined, returned: pairs.length };
+  return { ...create({ resumeKey }), ...counts, packed: packPairs(pairs), totals: totals?.encode() ?? noBytes };
 }
 
 /** As `scanRegion`, with an order for the pairs. */
@@ -52,8 +65,13 @@ export async function scanWithPushdown(
   snapshot: RecordSnapshot,
   request: kvrpcpb.ScanRequest,
   help: ScanHelp,
-  order: EncodedOrder,
-): Promise<Scanned<RowResults>> {
+  order: RangeWork,
+): Promise<Scanned<WorkResults>> {
+  if ('sources' in order) {
+    const loaded = await loadChunks(snapshot, request, help, order.sources);
+    if (!order.wantsMiddle || loaded.resumeKey.length === 0) return loaded;
+    return { ...loaded, middleKey: await middleKeyOf(snapshot, request, loaded.resumeKey) };
+  }
   try {
     const selection = selectionOf(order);
     const scanned = await scanRegion(snapshot, request, { ...help, selection });

@@ -38,6 +38,8 @@ export interface Selection {
   readonly needsValues: boolean;
   /** Whether the scan has to stop, since its answer is large enough. */
   readonly isFull?: boolean;
+  /** Hears of each key that the scan passes, whether it is there, deleted or locked, before anything else is asked about that key. */
+  notePassed?(found: WalkedKey): void;
   /** Is called once for each pair up to the scan's last key, and for no other. */
   takes(key: Uint8Array, value: Uint8Array): boolean;
 }
@@ -80,6 +82,7 @@ export async function scanRegion(
   };
   /** Returns the response if the key is its last. */
   const add = (found: WalkedKey, reading: Reading): kvrpcpb.ScanResponse | undefined => {
+    selection?.notePassed?.(found);
     const pair = pairOfReading(found, reading);
     if (pair !== undefined) {
       pairs.push(pair);

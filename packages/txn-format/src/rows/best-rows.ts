@@ -155,7 +155,7 @@ export class BestRows {
 }
 
 /** As in MongoDB, an array sorts by the element that would come first. */
-function sortFieldOf(found: unknown, isDescending: boolean): Field {
+export function sortFieldOf(found: unknown, isDescending: boolean): Field {
   if (!Array.isArray(found)) return fieldOf(found);
   const sign = isDescending ? -1 : 1;
   return fieldOf(

@@ -140,7 +140,7 @@ export class Totals {
       };
     };
     const takers = [
-      ...sum.map((path, at) => takerOf(path, (slot, term, key) => this.#addTerm(at, slot, term, key))),
+      ...sum.map((path, at) => takerOf(path, (slot, term, key) => this.addTerm(at, slot, term, key))),
       ...min.map((path, at) => takerOf(path, (slot, field) => this.mins[at]?.add(slot, fieldOf(field)))),
       ...max.map((path, at) => takerOf(path, (slot, field) => this.maxes[at]?.add(slot, fieldOf(field)))),
     ];
@@ -217,8 +217,8 @@ export class Totals {
     }));
   }
 
-  /** Null counts as a missing field, as in SQL. */
-  #addTerm(at: number, slot: number, term: unknown, key: Uint8Array): void {
+  /** Adds one term to the sum at this position. Null counts as a missing field, as in SQL. @throws {RowWorkError} for any other that is no number. */
+  addTerm(at: number, slot: number, term: unknown, key: Uint8Array): void {
     if (kindOf(term) === 'number') this.sums[at]?.add(slot, term as number | bigint);
     else if (term !== undefined && term !== null) {
       const path = this.spec.sum[at];
@@ -303,6 +303,13 @@ function describedTerm(term: unknown): string {
   if (typeof term === 'number') return 'NaN';
   if (typeof term === 'bigint') return 'a bigint of more than 255 bytes';
   return `${typeof term === 'object' ? 'an' : 'a'} ${typeof term}, and no number`;
+}
+
+/** Makes the function that gives what a decoded entry has for a grouping. @throws {RowWorkError} for an unknown time zone. */
+export function groupReaderOf(grouping: Grouping): RowCall<unknown, Field> {
+  const read = sourceReaderOf(grouping, valueReaders);
+  const fieldOfFound = groupFieldMakerOf(grouping);
+  return (key, value) => fieldOfFound(read(key, value));
 }
 
 function sourceReaderOf<Row>({ of }: Grouping, readerOf: FieldReaders<Row>): RowCall<Row, unknown> {

@@ -1,0 +1,60 @@
+// What a column holds of each entry. A source does not depend on the arguments of a query, so other arguments find the same columns.
+import {
+  comparedContent,
+  contentStartOf,
+  type Grouping,
+  groupReaderOf,
+  hasOrdinaryYear,
+  timeOfField,
+  valueReaders,
+} from '@flotilla/txn-format';
+import { unusual } from './column.ts';
+
+/** Plain data, so that a worker can be given one. */
+export type ColumnSource =
+  /** What a path reaches. A `time` has a Date wherever that compares with times as the field does, which spares each query the parsing. */
+  | { readonly type: 'field' | 'time'; readonly path: string }
+  /** The group of an entry, such as its day. */
+  | { readonly type: 'group'; readonly grouping: Grouping };
+
+type CellReader = (key: Uint8Array, value: unknown) => unknown;
+
+/** A text that only equal sources share. */
+export function nameOfSource(source: ColumnSource): string {
+  return source.type === 'group' ? JSON.stringify(source.grouping) : `${source.type} ${source.path}`;
+}
+
+/** Gives the cells of an entry for some sources, and decodes the entry once for all of them. */
+export class RowReader {
+  readonly sources: readonly ColumnSource[];
+  readonly names: readonly string[];
+  /** Whether a cell needs more of an entry than its key. */
+  readonly needsValues: boolean;
+  /** Made when first used, since the reader of a day takes long to make. */
+  #readers: readonly CellReader[] | undefined;
+
+  constructor(sources: readonly ColumnSource[]) {
+    this.sources = sources;
+    this.names = sources.map(nameOfSource);
+    this.needsValues = sources.some((source) => source.type !== 'group' || typeof source.grouping.of === 'string');
+  }
+
+  cellsOf(key: Uint8Array, stored: Uint8Array): unknown[] {
+    const value = this.needsValues ? comparedContent(stored, contentStartOf(stored)) : null;
+    this.#readers ??= this.sources.map(cellReaderOf);
+    // A value that cannot be decoded meets no condition, not even a negated one.
+    return this.#readers.map((read) => (value === undefined ? unusual : read(key, value)));
+  }
+}
+
+function cellReaderOf(source: ColumnSource): CellReader {
+  if (source.type === 'group') return groupReaderOf(source.grouping);
+  const read = valueReaders(source.path);
+  return source.type === 'field' ? (_key, value) => read(value) : (_key, value) => asDate(read(value));
+}
+
+function asDate(found: unknown): unknown {
+  const time = timeOfField(found);
+  const fitsDate = time !== undefined && time.nanos === 0 && hasOrdinaryYear(time.ms);
+  return fitsDate ? new Date(time.ms) : found;
+}
