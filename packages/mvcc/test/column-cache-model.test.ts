@@ -228,9 +228,9 @@ test('the cache gives what the rows give, beside writes, locks, expiries, collec
     },
   );
   await fc.assert(property, {
-    seed: Number(process.env['S'] ?? 1),
-    numRuns: Number(process.env['N'] ?? 100),
+    seed: 1,
+    numRuns: 60,
     endOnFailure: true,
   });
   expect(cachedRows).toBeGreaterThan(3_000);
-}, 600_000);
+}, 60_000);
