@@ -235,6 +235,7 @@ export const transactionFields = {
     startKey: unlessKeys(entryRange.startKey),
     ...{ limit: boundedByHandler, where: upTo(maxOrderBytes), totals: upTo(maxOrderBytes) },
     ...{ reverse: flag, keysOnly: flag, returnsExpiring: flag, isLong: flag, wantsMiddle: flag, isOfPast: flag },
+    isUnchecked: flag,
   }),
 
   prewrite: message<kvrpcpb.PrewriteRequest>({
