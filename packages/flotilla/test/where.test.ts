@@ -173,7 +173,7 @@ test('aggregate refuses wrong options, and too many groups', async () => {
     [{ groupBy: { week: '' } }, 'groupBy: expected a path'],
     [{ sum: [] }, 'sum: a list has 1 to 8 items'],
     [{ min: 5 }, 'min: expected a path'],
-    [{ limit: 5 }, "unknown option 'limit'"],
+    [{ limit: 5 }, 'limit: applies to group'],
   ];
   for (const [options, message] of wrong)
     await expect(numbers.aggregate(options)).rejects.toMatchObject(refusal(message));
