@@ -28,13 +28,10 @@ test('a stored value that is neither JSON nor structured meets no condition', ()
   ]);
 });
 
-test('a store takes the bare work of release 0.8, and a store of that release finds nothing that it knows in ours', () => {
+test('a store takes the conditions and totals of release 0.8', () => {
   const [condition, spec] = [is('a', 1), { sum: ['a'], min: [], max: [], groupBy: [] }];
   expect(decodeCondition(bytesOf({ op: 'oneOf', path: 'a', fields: [['number', '1']] }))).toEqual(condition);
   expect(decodeTotalsSpec(bytesOf(spec))).toEqual(spec);
-  const namesIn = (bytes: Uint8Array) => Object.keys(JSON.parse(Buffer.from(bytes).toString()));
-  expect([encodeCondition(condition), encodeTotalsSpec(spec)].flatMap(namesIn)).toEqual(['comparisons', 'comparisons']);
-  expect(namesIn(encodeTotalsSpec(countOnly))).toContain('sum');
 });
 
 test('a store refuses conditions and specifications that are malformed or too large', () => {

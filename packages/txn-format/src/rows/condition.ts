@@ -8,11 +8,9 @@ import {
   type Field,
   fieldAsJson,
   fieldRule,
-  marked,
   pathRule,
   RowWorkError,
   rowWorkLimits,
-  unmarked,
 } from './row-work.ts';
 
 /** An empty path stands for the value itself. Inside `has`, paths begin at an element. `record` holds for an object that meets `of`. */
@@ -73,7 +71,7 @@ export function encodeCondition(condition: Condition): Uint8Array {
         return { ...one, field: fieldAsJson(one.field) };
     }
   };
-  return encodedJson('where', marked(jsonOf(condition, 0)), rowWorkLimits.conditionBytes);
+  return encodedJson('where', jsonOf(condition, 0), rowWorkLimits.conditionBytes);
 }
 
 /** @throws {RowWorkError} for bytes that `encodeCondition` cannot have given. */
@@ -104,5 +102,5 @@ export function decodeCondition(bytes: Uint8Array): Condition {
         throw new Error('unknown operator');
     }
   };
-  return decodedJson('where', bytes, rowWorkLimits.conditionBytes, (json) => conditionIn(unmarked(json), 0));
+  return decodedJson('where', bytes, rowWorkLimits.conditionBytes, (json) => conditionIn(json, 0));
 }

@@ -83,16 +83,6 @@ export function decodedJson<Value>(what: string, bytes: Uint8Array, maxBytes: nu
   }
 }
 
-/** Wraps work that compares fields. A store of release 0.8 would do it by other rules, and refuses this form as malformed. */
-export function marked(json: unknown): unknown {
-  return { comparisons: json };
-}
-
-/** The inverse of `marked`. A client of release 0.8 sends its work bare. */
-export function unmarked(json: unknown): unknown {
-  return (json as { readonly comparisons?: unknown }).comparisons ?? json;
-}
-
 function withinSize(what: string, bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (bytes.length <= maxBytes) return bytes;
   throw new RowWorkError(`${what}: ${bytes.length} bytes, the limit is ${maxBytes}`);

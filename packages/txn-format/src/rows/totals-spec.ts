@@ -1,7 +1,7 @@
 // Which totals a caller wants, as data. It travels as the JSON of these objects.
 import { also, count, list, oneOf, optional, type RecordRule, record, text } from '../record-rules.ts';
 import { type Ordering, orderingAsJson, orderingRule } from './best-rows.ts';
-import { decodedJson, encodedJson, marked, pathRule, rowWorkLimits, unmarked } from './row-work.ts';
+import { decodedJson, encodedJson, pathRule, rowWorkLimits } from './row-work.ts';
 
 /** Where a group's value comes from: a path of the entry's value, or a position in its tuple key. */
 export type GroupSource = string | number;
@@ -52,12 +52,10 @@ const specRule = record<TotalsSpec>({
 /** The bytes of a specification that keeps the limits. */
 export function encodeTotalsSpec(spec: TotalsSpec): Uint8Array {
   const json = { ...spec, best: spec.best && orderingAsJson(spec.best) };
-  const isCount =
-    spec.best === undefined && [spec.sum, spec.min, spec.max, spec.groupBy].every(({ length }) => length === 0);
-  return encodedJson(spec.best ? 'cursor' : 'aggregate', isCount ? json : marked(json), maxSpecBytes);
+  return encodedJson(spec.best ? 'cursor' : 'aggregate', json, maxSpecBytes);
 }
 
 /** @throws {RowWorkError} for what is malformed or breaks a limit. */
 export function decodeTotalsSpec(bytes: Uint8Array): TotalsSpec {
-  return decodedJson('aggregate', bytes, maxSpecBytes, (json) => specRule(unmarked(json)));
+  return decodedJson('aggregate', bytes, maxSpecBytes, specRule);
 }
