@@ -8,7 +8,7 @@ export const applicationMutants: readonly Mutant[] = [
     id: 'cursor-before-last-entry',
     description: 'a cursor lies before the last entry of its page, which the next page repeats',
     profile,
-    edits: [{ module: 'collection/entries/pager', find: 'successorOf(last)', replace: 'last' }],
+    edits: [{ module: 'collection/entries/pager', find: 'successorOf(rowKey)', replace: 'rowKey' }],
   },
   {
     id: 'cursor-behind-lookahead',
@@ -18,7 +18,7 @@ export const applicationMutants: readonly Mutant[] = [
       {
         module: 'collection/entries/pager',
         find: 'examined += 1;',
-        replace: 'examined += 1; last = pair.rowKey ?? pair.key;',
+        replace: 'examined += 1; last = pair;',
       },
     ],
   },

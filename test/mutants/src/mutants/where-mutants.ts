@@ -17,6 +17,12 @@ export const whereMutants: readonly Mutant[] = [
     edits: [{ module: 'txn-client/read-view', find: '...cuts.map(successorOf)', replace: '...cuts' }],
   },
   {
+    id: 'sorted-page-skips-no-offset',
+    description: 'a sorted page begins with the first entry, whatever its offset',
+    profile,
+    edits: [{ module: 'collection/rows/listing', find: 'let at = skipped;', replace: 'let at = 0;' }],
+  },
+  {
     id: 'pushdown-overlooks-locks',
     description: 'the worker of a long pushdown scan is told of no lock, and so misses a commit that is under way',
     profile: 'scenes',
