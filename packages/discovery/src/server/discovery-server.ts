@@ -4,7 +4,7 @@ import { type AddressInfo, createServer, type Server as NetServer, type Socket }
 import { types } from 'node:util';
 import { createHttp1Server, descriptorBudget } from '@flotilla/rpc';
 import { otherUserRefusal, screenUser } from '@flotilla/rpc/server';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, realNextTick } from '@flotilla/runtime';
 import { SecureConnections } from '@flotilla/security';
 import type { DiscoveryNode } from '../node/discovery-node.ts';
 import { type Answer, codeAnswer } from '../wire/answer.ts';
@@ -151,7 +151,7 @@ export class DiscoveryServer {
     response.once('socket', () => {
       count(-1);
       // Node flushes the response right after this event, and would finish one that has ended a second time.
-      queueMicrotask(() => this.#handle(request, response));
+      realNextTick(() => this.#handle(request, response));
     });
   }
 

@@ -8,6 +8,7 @@ const codeLengths =
   'kmkkmmmnmnnnnnonoomnonnnnlmnmnnomlkmmnnlnmmolmnnllmlnmnnkmmmnmmn' +
   'qqkjmnmpqqqrrqopjlqrrqrollqqsrrrkoklmllnmmppooqnqrqqrrrrrsrrrrrq';
 
+/** The code of one byte. */
 export interface HuffmanCode {
   readonly length: number;
   readonly bits: number;
