@@ -1,9 +1,10 @@
 // Puts the command into `dist/bundle`: one file that every command needs, and others that a command loads when it needs them. Loading
 // hundreds of modules would take most of a command's time, and so would one file with everything.
-import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
+import { lateLoaders, withLateImports } from '../../tools/dev/src/bundle/late-imports.mjs';
 import { writeLicences } from '../../tools/dev/src/bundle/licences.mjs';
 
 const here = dirname(fileURLToPath(import.meta.url));
@@ -23,9 +24,11 @@ const resolving = {
     onResolve({ filter: /^rxjs$/ }, () => ({ path: rxjs }));
     onResolve({ filter: /^@flotilla\/coordination$/ }, ({ path }) => ({ path, namespace: 'coordination' }));
     onLoad({ filter: /./, namespace: 'coordination' }, () => coordination);
-    // A file of its own, which is loaded when a command turns out to need it.
-    onResolve({ filter: /^@grpc\/grpc-js$/ }, ({ kind }) =>
-      kind === 'require-call' ? undefined : { path: './grpc.cjs', external: true },
+    onResolve({ filter: /^\.\/late-\w+\.cjs$/ }, ({ path }) => ({ path, external: true, sideEffects: false }));
+    onLoad({ filter: /[\\/]dist[\\/].*\.js$/ }, async ({ path }) =>
+      relative(here, path).includes('node_modules')
+        ? undefined
+        : { contents: await withLateImports(readFileSync(path, 'utf8')) },
     );
   },
 };
@@ -46,8 +49,7 @@ const bundling = {
 
 rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
-copyFileSync(join(here, 'loader.cjs'), join(folder, 'loader.cjs'));
-copyFileSync(join(here, '../../tools/dev/src/bundle/code-cache.cjs'), join(folder, 'code-cache.cjs'));
+for (const [name, text] of lateLoaders) writeFileSync(join(folder, name), text.replace(grpc, './grpc.cjs'));
 const { metafile, outputFiles } = await build({
   ...bundling,
   entryPoints: [join(here, 'dist', 'main.js')],
@@ -60,6 +62,7 @@ const { metafile, outputFiles } = await build({
 });
 for (const { path, text } of outputFiles) writeFileSync(path, await asCommonJs(text));
 
+// A file of its own, which is loaded when a command turns out to need it.
 const grpcBundle = await build({
   ...bundling,
   format: 'cjs',

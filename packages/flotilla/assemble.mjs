@@ -3,6 +3,7 @@ import { chmodSync, cpSync, existsSync, readdirSync, readFileSync, rmSync } from
 import { dirname, join } from 'node:path';
 import { carryLibraries } from './assembly/carried-libraries.mjs';
 import { writeCode } from './assembly/code.mjs';
+import { writeCommonJs } from './assembly/commonjs.mjs';
 import { writeDeclarations } from './assembly/declarations.mjs';
 import { compiled, dist, parts, specifierFrom, write } from './assembly/layout.mjs';
 import { derivedFields, home, readManifest } from './parts.mjs';
@@ -11,12 +12,13 @@ checkManifest();
 for (const path of readdirSync(dist).map((name) => join(dist, name))) {
   if (path !== compiled) rmSync(path, { recursive: true });
 }
-const exported = Object.values(readManifest(home).exports)
-  .filter((target) => typeof target === 'object')
-  .map((target) => join(home, target.default));
+const targets = Object.values(readManifest(home).exports).filter((target) => typeof target === 'object');
+const exported = targets.map((target) => join(home, target.default));
+const required = targets.filter((target) => 'require' in target).map((target) => join(home, target.default));
 for (const part of parts) copyFiles(part);
-await writeCode(exported);
+const bundles = await writeCode(exported);
 await carryLibraries();
+await writeCommonJs(bundles, required);
 writeDeclarations(exported);
 for (const { name, manifest } of parts) {
   for (const [command, program] of Object.entries(manifest.bin ?? {})) writeCommand(command, join(name, program));
@@ -36,7 +38,7 @@ function copyFiles({ name, directory, manifest: { version, type } }) {
   write(join(dist, name, 'package.json'), `${JSON.stringify({ version, type })}\n`);
   for (const folder of ['bin', 'page', 'dist/page', 'dist/bundle']) {
     if (!existsSync(join(directory, folder))) continue;
-    const filter = (path) => !/\.(map|cache|tmp)$/.test(path);
+    const filter = (path) => !path.endsWith('.map');
     cpSync(join(directory, folder), join(dist, name, folder), { recursive: true, filter });
   }
 }
@@ -48,6 +50,7 @@ function writeCommand(command, program) {
   const isCommonJs = existsSync(manifest) && JSON.parse(readFileSync(manifest, 'utf8')).type === 'commonjs';
   write(join(dirname(file), 'package.json'), `${JSON.stringify({ type: 'commonjs' })}\n`);
   const load = isCommonJs ? 'require' : 'import';
-  write(file, `#!/usr/bin/env node\n${load}('${specifierFrom(dirname(file), join(dist, program))}');\n`);
+  const from = (path) => specifierFrom(dirname(file), join(dist, path));
+  write(file, `#!/usr/bin/env node\nrequire('${from('ctl/bin/compile-cache.cjs')}');\n${load}('${from(program)}');\n`);
   chmodSync(file, 0o755);
 }

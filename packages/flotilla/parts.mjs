@@ -7,12 +7,14 @@ import { fileURLToPath } from 'node:url';
 /** The folder of this package. */
 export const home = dirname(fileURLToPath(import.meta.url));
 
-/** The entries beside those of `src/entries`, with their places in `dist`. The last one is the program of a thread, and exports nothing. */
+/** The program of a thread, which exports nothing and awaits at its top level. */
+const leaseThread = 'coordination/dist/session/worker/entry';
+/** The entries beside those of `src/entries`, with their places in `dist`. */
 const otherEntries = {
   '.': 'main/index',
   './keyv': 'main/keyv',
   './level': 'main/level',
-  './coordination/lease-thread': 'coordination/dist/session/worker/entry',
+  './coordination/lease-thread': leaseThread,
 };
 /** What the declarations need, although no part depends on it. */
 const typeLibraries = { '@types/node': '^26.6.13' };
@@ -56,12 +58,10 @@ export function partsOf() {
 
 /** The fields of the manifest that follow from the parts; `at` is the folder of `dist` from the manifest's own. */
 export function derivedFields(parts, at) {
-  // Bundlers take `module`, and Node takes `module-sync`, also for `require`. `assembly/entries.mjs` describes the files.
+  // `assembly/commonjs.mjs` describes the files.
   const target = (path) => ({
     types: `${at}/${path}.d.ts`,
-    module: `${at}/${path}.mjs`,
-    'module-sync': `${at}/${path}.js`,
-    require: `${at}/${path}.cjs`,
+    ...(path !== leaseThread && { require: `${at}/${path}.cjs` }),
     default: `${at}/${path}.js`,
   });
   const listed = globSync('**/*.ts', { cwd: join(home, 'src', 'entries') })

@@ -1,7 +1,8 @@
 #!/usr/bin/env node
 // CommonJS, which Node starts faster than a module.
+require('./compile-cache.cjs');
 try {
-  require('../dist/bundle/loader.cjs').load('./main.cjs');
+  require('../dist/bundle/main.cjs');
 } catch (error) {
   if (error.code !== 'MODULE_NOT_FOUND') throw error;
   process.stderr.write('flotilla: not built yet; run `npm start` or `npm run build` in the checkout first\n');

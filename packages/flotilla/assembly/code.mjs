@@ -1,13 +1,20 @@
 // Puts the code of all entries and servers into `dist/bundle`, where each module exists once. At the place where an entry is
-// looked for, the files of `entries.mjs` lead there.
-import { cpSync, readdirSync, readFileSync } from 'node:fs';
+// looked for, the files of `commonjs.mjs` lead there.
+import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 import { writeBundles } from '../../../tools/dev/src/bundle/write-bundles.mjs';
-import { writeAlias, writeEntry } from './entries.mjs';
-import { builtPath, compiled, dist, modulesByName, parts, shippedPath, specifierFrom, write } from './layout.mjs';
+import {
+  builtPath,
+  bundleFolder,
+  compiled,
+  dist,
+  modulesByName,
+  parts,
+  shippedPath,
+  specifierFrom,
+  write,
+} from './layout.mjs';
 
-const folder = join(dist, 'bundle');
-const loaderFiles = ['./bundle-loader.cjs', '../../../tools/dev/src/bundle/code-cache.cjs'];
 /** What the command loads from outside its own bundle for `flotilla console`. */
 const consolePlace = join(dist, 'ctl', 'dist', 'directory-console.js');
 /** What `open` loads by its name, to serve a database. */
@@ -22,7 +29,10 @@ const lean = [
   modulesByName.get('@flotilla/coordination/lease-thread'),
 ];
 
-/** Writes the code behind `exported`, the files that the manifest exports, and of all that the checkout starts from a bundle. */
+/**
+ * Writes the code behind `exported`, the files that the manifest exports, and of all that the checkout starts from a bundle. Returns the
+ * bundle that belongs at each place, and those bundles that are programs.
+ */
 export async function writeCode(exported) {
   const started = parts.flatMap(({ directory }) =>
     readdirSync(join(directory, 'dist'), { recursive: true })
@@ -42,7 +52,7 @@ export async function writeCode(exported) {
     [join(dist, 'ctl', 'dist', 'shell-scope.js'), join(compiled, 'shell-scope.js')],
   ]);
   await writeBundles({
-    ...into(folder),
+    ...into(bundleFolder),
     entries: Object.fromEntries([...modulesByPlace.values()].sort().map((module) => [nameOf(module), module])),
     quick,
     lean,
@@ -52,11 +62,12 @@ export async function writeCode(exported) {
     const entries = { 'entry.bundle': moduleOf(bundle) };
     await writeBundles({ ...into(dirname(shippedPath(bundle))), entries, isCompact: true });
   }
-  for (const [place, module] of modulesByPlace) {
-    (exported.includes(place) ? writeEntry : writeAlias)(place, join(folder, `${nameOf(module)}.js`));
-  }
-  for (const file of loaderFiles) cpSync(new URL(file, import.meta.url), join(folder, basename(file)));
-  for (const name of readdirSync(folder)) resolveUnbundled(join(folder, name));
+  for (const name of readdirSync(bundleFolder)) resolveUnbundled(join(bundleFolder, name));
+  const bundleOf = (module) => join(bundleFolder, `${nameOf(module)}.js`);
+  return {
+    bundlesByPlace: new Map([...modulesByPlace].map(([place, module]) => [place, bundleOf(module)])),
+    programs: [...servers.map(moduleOf), modulesByName.get('@flotilla/coordination/lease-thread')].map(bundleOf),
+  };
 }
 
 function into(target) {

@@ -10,6 +10,9 @@ export const parts = partsOf();
 /** The compiler's output for this package's own sources, which is not shipped. */
 export const compiled = join(dist, 'compiled');
 
+/** The folder of the bundles that all entries and servers share. */
+export const bundleFolder = join(dist, 'bundle');
+
 /** The built module behind each name that a part may be imported by. */
 export const modulesByName = new Map(
   parts.flatMap(({ directory, manifest }) =>

@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ProcessCluster, ProcessUnderTest } from '@flotilla/test-harness';
+import { buildSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
 import { installedPackage } from '../src/installed-package.ts';
 
@@ -138,6 +139,41 @@ test('a library without a licence file has the terms that its README names', asy
   const notices = await readFile(join(project, 'node_modules/flotilla/dist/libraries/LICENSES.txt'), 'utf8');
   const notice = notices.split(/^===== /m).find((each) => each.startsWith('abstract-logging '));
   expect(notice).toMatch(/James Sumners.*MIT License/s);
+});
+
+test('require gives the exports of import, also where it cannot load ES modules, as in Jest', async () => {
+  const program = `
+    import assert from 'node:assert/strict';
+    import { createRequire } from 'node:module';
+    const require = createRequire(import.meta.url);
+    for (const entry of Object.keys(require('flotilla/package.json').exports).filter((name) => !/json$|thread$/.test(name))) {
+      const name = entry.replace('.', 'flotilla');
+      const [required, imported] = [require(name), await import(name)];
+      assert.deepEqual(Object.keys(required).sort(), Object.keys(imported).sort());
+      for (const key of Object.keys(imported)) assert.ok(imported[key] !== undefined && imported[key] === required[key], key);
+    }
+    const db = await require('flotilla').open(process.argv[2]);
+    console.log(await db.locks.withLock('a', () => db.collection('runs').increment('count')));
+    await db.close();`;
+  expect((await run(program, ['--no-require-module'])).output).toBe('1\n');
+});
+
+test('a bundler that does not ask for the condition "module" gets working code too', async () => {
+  const contents = `
+    import { open } from 'flotilla';
+    const db = await open(process.argv[2]);
+    console.log(await db.collection('runs').increment('count'));
+    await db.close();`;
+  const { outputFiles } = buildSync({
+    stdin: { contents, resolveDir: project },
+    ...{ bundle: true, conditions: [], platform: 'node', format: 'esm', external: ['classic-level'], write: false },
+    banner: {
+      js: "import { createRequire as bundleRequire } from 'node:module'; const require = bundleRequire(import.meta.url);",
+    },
+  });
+  const { output, packages } = await run(outputFiles[0]!.text);
+  expect(output).toBe('1\n');
+  expect(packages).not.toContain('flotilla');
 });
 
 test('an entry keeps its default export', async () => {

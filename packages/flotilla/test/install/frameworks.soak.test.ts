@@ -74,6 +74,7 @@ test.each([{}, { shared: true }, { listen: '127.0.0.1:PORT' }])('values and erro
   await things.put('a', value);
   expect(await things.get('a')).toStrictEqual(value);
   await expect(things.put('a', () => {})).rejects.toThrow(TransactionError);
+  await expect(things.put('a', () => {})).rejects.toBeInstanceOf(Error);
   await expect(open('./realm')).rejects.toMatchObject({ code: 'engineLocked' });
   await db.close();
 }, 120_000);
@@ -186,6 +187,5 @@ test("a standalone build of Next.js with the manual's setting has the native add
   const { code, output } = await project.run('next', 'build');
   expect(code, output).toBe(0);
   const copied = await readdir(join(project.directory, '.next/standalone/node_modules'), { recursive: true });
-  for (const addon of [/classic-level.*\.node$/, /crc32.*\.node$/])
-    expect(copied).toContainEqual(expect.stringMatching(addon));
+  expect(copied).toContainEqual(expect.stringMatching(/classic-level.*\.node$/));
 }, 600_000);

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
-import { readdir, rm, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import { UsageError } from '../cluster/options.ts';
@@ -30,14 +30,14 @@ const directoryKinds = ['a new directory', 'an existing one'];
 export async function runStartSuite(print: (line: string) => void, args: readonly string[]): Promise<void> {
   const { otherEntry, rounds } = optionsOf(args);
   const text = flotillaScript(entryOf('flotilla', import.meta.url));
-  const scripts: Script[] = [
-    ...(otherEntry === undefined ? [] : [{ title: 'the other release', text: flotillaScript(otherEntry) }]),
-    { title: 'this release', text },
-    { title: 'this release without its code cache', text, environment: { NODE_DISABLE_COMPILE_CACHE: '1' } },
-    { title: 'classic-level', text: levelScript(entryOf('classic-level', import.meta.url)) },
-  ];
-  await removeCodeCaches();
   await runInWorkshop(async ({ note, workshop }) => {
+    const environment = { NODE_COMPILE_CACHE: join(workshop.directory, 'compile-cache') };
+    const scripts: Script[] = [
+      ...(otherEntry === undefined ? [] : [{ title: 'the other release', text: flotillaScript(otherEntry) }]),
+      { title: 'this release', text },
+      { title: "this release with Node's compile cache", text, environment },
+      { title: 'classic-level', text: levelScript(entryOf('classic-level', import.meta.url)) },
+    ];
     const times = scripts.map((): number[][] => []);
     // Round 0 fills the caches.
     for (let round = 0; round <= rounds; round += 1) {
@@ -49,14 +49,6 @@ export async function runStartSuite(print: (line: string) => void, args: readonl
     }
     for (const [at, { title }] of scripts.entries()) print(`${title}: ${figuresOf(times[at] ?? [], times[0] ?? [])}`);
   });
-}
-
-/** Makes this release a new installation. Its caches would otherwise hold the code of whichever programs ran first in the checkout. */
-async function removeCodeCaches(): Promise<void> {
-  const dist = join(dirname(createRequire(import.meta.url).resolve('flotilla/package.json')), 'dist');
-  for (const path of await readdir(dist, { recursive: true })) {
-    if (path.endsWith('.cache')) await rm(join(dist, path), { force: true });
-  }
 }
 
 /** The milliseconds of one run for each of `directoryKinds`. */

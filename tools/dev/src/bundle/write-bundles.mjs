@@ -5,16 +5,18 @@ import { basename, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
 import { withDirectImports } from './direct-imports.mjs';
-import { withGatheredImports } from './gathered-imports.mjs';
 import { rxjsIndex, withInstalledRxjs } from './installed-rxjs.mjs';
 import { lateLoaders, tracedLibraries, withLateImports } from './late-imports.mjs';
 import { writeLicences } from './licences.mjs';
 import { withMergedChunks } from './merged-chunks.mjs';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
-/** The libraries that go into bundles. Apart from the index of rxjs, all others are loaded from where npm has installed them. */
+/**
+ * The libraries that go into bundles. Apart from the index of rxjs, all others are loaded from where npm has installed them. A library
+ * that is only an ES module belongs here, since Jest could not load it.
+ */
 const bundledLibraries =
-  /^(aws4fetch|cborg|croner|long|protobufjs|pure-rand|snappyjs|sorted-btree|tinyqueue|tslib|zod)($|\/)/;
+  /^(aws4fetch|cborg|commander|croner|long|protobufjs|pure-rand|snappyjs|sorted-btree|tinyqueue|tslib|zod)($|\/)/;
 /** Where a module loads a library by `require`. esbuild sees only a bare `require`, and then runs the library at that call. */
 const ownRequire = /createRequire\(import\.meta\.url\)\('([^.'][^']*)'\)/g;
 /** Every `import.meta.url`, except where a module looks for a library or for a file beside the bundle. */
@@ -47,7 +49,7 @@ export async function writeBundles({ entries, folder, addressOf, quick = [], lea
   const fromRoot = (module) => relative(root, module).split(sep).join('/');
   const merged = await withMergedChunks(files, metafile, { quick: quick.map(fromRoot), lean: lean.map(fromRoot) });
   for (const [name, text] of merged) {
-    const code = withGatheredImports(withOwnBuffer(withClassNames(withoutComments(text))));
+    const code = withOwnBuffer(withClassNames(withoutComments(text)));
     const saved = isCompact ? (await transform(code, { minifyWhitespace: true, lineLimit: 200 })).code : code;
     writeFileSync(join(folder, name), asAscii(saved));
   }
