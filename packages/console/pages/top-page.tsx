@@ -86,6 +86,8 @@ const stats: readonly Field<LoadStats>[] = [
   ['In', ({ bytesInPerSecond }) => `${bytes(bytesInPerSecond)}/s`, 'number'],
   ['Out', ({ bytesOutPerSecond }) => `${bytes(bytesOutPerSecond)}/s`, 'number'],
   ['Mean time', ({ meanMs }) => delay(meanMs), 'number'],
+  ['Rows', ({ examinedRowsPerSecond }) => rate(examinedRowsPerSecond), 'number'],
+  ['From the cache', ({ cachedRowsPerSecond }) => rate(cachedRowsPerSecond), 'number'],
 ];
 
 function Tables({ view }: { readonly view: LoadView }) {

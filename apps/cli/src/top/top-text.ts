@@ -79,12 +79,23 @@ const statColumns: readonly FittedColumn<LoadStats>[] = [
   { title: 'MEAN', cell: ({ meanMs }) => (meanMs === null ? '-' : time(meanMs)), spare: 4 },
 ];
 
-function tablesOf({ atMs: nowMs, clients, collections, keys, slowCalls }: LoadView): Table[] {
+const queryColumns: readonly FittedColumn<LoadStats>[] = [
+  { title: 'ROWS/S', cell: ({ examinedRowsPerSecond }) => count(examinedRowsPerSecond), spare: 3 },
+  {
+    title: 'CACHED',
+    cell: ({ cachedRowsPerSecond: cached, examinedRowsPerSecond: all }) =>
+      all === 0 ? '-' : `${Math.round((100 * cached) / all)}%`,
+    spare: 3,
+  },
+];
+
+function tablesOf({ atMs: nowMs, clients, collections, keys, slowCalls, total }: LoadView): Table[] {
+  const stats = total.examinedRowsPerSecond > 0 ? [...statColumns, ...queryColumns] : statColumns;
   return [
-    tableOf(collections, [{ title: 'COLLECTION', cell: ({ label }) => label, isText: true }, ...statColumns]),
+    tableOf(collections, [{ title: 'COLLECTION', cell: ({ label }) => label, isText: true }, ...stats]),
     tableOf(clients, [
       { title: 'CLIENT', cell: ({ label }) => label, isText: true },
-      ...statColumns,
+      ...stats,
       { title: 'MOSTLY IN', cell: ({ mostlyIn }) => mostlyIn.join(', '), isText: true, spare: 2 },
     ]),
     tableOf(keys, [

@@ -54,6 +54,13 @@ export class Booking implements Touches {
     this.#touch(key, 0, bytesOut);
   }
 
+  query(key: Uint8Array, bytesOut: number, examinedRows: number, cachedRows: number): void {
+    for (const { tally } of [this.#touch(key, 0, bytesOut), this.#client]) {
+      tally.examinedRows += examinedRows * this.#calls;
+      tally.cachedRows += cachedRows * this.#calls;
+    }
+  }
+
   /** A call without a key counts too. */
   end(): void {
     if (!this.#isCounted) this.#touch(noKey, 0, 0);

@@ -9,6 +9,8 @@ export interface Touches {
   key(key: Uint8Array, bytesIn: number, bytesOut: number): void;
   /** A range that begins at `key`, or a key that an earlier call of the same transaction has counted. */
   place(key: Uint8Array, bytesOut: number): void;
+  /** As `place`, for a query that has examined rows, some of them in the column cache. */
+  query(key: Uint8Array, bytesOut: number, examinedRows: number, cachedRows: number): void;
   /** What follows is a further call. The reads that a program makes together share a request. */
   nextCall(): void;
 }
@@ -124,9 +126,10 @@ export const callKinds: ReadonlyMap<string, CallKind> = new Map([
   txn(Transactions.kvReadChanges, 'watch', 'read', (touches, { startKey }, answer) =>
     touches.place(startKey, bytesOf(answer?.changes)),
   ),
-  txn(Transactions.kvPass, 'query', 'read', (touches, { keys, startKey }, answer) =>
-    touches.place(keys[0] ?? startKey, answer === undefined ? 0 : answer.packedPairs.length + answer.totals.length),
-  ),
+  txn(Transactions.kvPass, 'query', 'read', (touches, { keys, startKey }, answer) => {
+    const bytesOut = answer === undefined ? 0 : answer.packedPairs.length + answer.totals.length;
+    touches.query(keys[0] ?? startKey, bytesOut, answer?.examined ?? 0, answer?.cached ?? 0);
+  }),
   txn(Transactions.kvVisitEntries, 'count or clear', ({ deletes }) => (deletes ? 'write' : 'read'), range),
   txn(Transactions.kvClearEntries, 'clear', 'write', range),
   txn(Transactions.kvFillRows, 'build of an index', 'write', places),

@@ -138,6 +138,6 @@ function firstKeyOf({ tell }: CallKind, request: unknown): Uint8Array {
   const note = (key: Uint8Array): void => {
     first ??= key;
   };
-  tell({ key: note, place: note, nextCall() {} }, request as never, undefined as never);
+  tell({ key: note, place: note, query: note, nextCall() {} }, request as never, undefined as never);
   return first ?? noKey;
 }

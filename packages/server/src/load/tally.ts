@@ -8,6 +8,8 @@ export class Tally implements flotillapb.LoadTally {
   bytesIn = 0;
   bytesOut = 0;
   timeMs = 0;
+  examinedRows = 0;
+  cachedRows = 0;
 
   /** The calls that were asked for, whether served or not. */
   get asked(): number {
@@ -21,5 +23,7 @@ export class Tally implements flotillapb.LoadTally {
     this.bytesIn += other.bytesIn;
     this.bytesOut += other.bytesOut;
     this.timeMs += other.timeMs;
+    this.examinedRows += other.examinedRows;
+    this.cachedRows += other.cachedRows;
   }
 }

@@ -12,6 +12,9 @@ export interface LoadStats {
   readonly refusedPerSecond: number;
   readonly bytesInPerSecond: number;
   readonly bytesOutPerSecond: number;
+  /** The rows that queries have examined at the stores, and those of them that came from the column cache. */
+  readonly examinedRowsPerSecond: number;
+  readonly cachedRowsPerSecond: number;
   /** From a call's arrival at its store to its answer; `null` if none was served. */
   readonly meanMs: number | null;
   /** The part of all calls' time, from 0 to 1. */

@@ -58,7 +58,7 @@ class Sum<Subject> {
   readonly subject: Subject;
   timeMs = 0;
   #calls = 0;
-  readonly #rates = { reads: 0, writes: 0, refused: 0, bytesIn: 0, bytesOut: 0 };
+  readonly #rates = { reads: 0, writes: 0, refused: 0, bytesIn: 0, bytesOut: 0, examinedRows: 0, cachedRows: 0 };
 
   constructor(subject: Subject) {
     this.subject = subject;
@@ -68,7 +68,7 @@ class Sum<Subject> {
     if (tally === undefined) return;
     this.#calls += tally.reads + tally.writes;
     this.timeMs += tally.timeMs;
-    for (const field of ['reads', 'writes', 'refused', 'bytesIn', 'bytesOut'] as const) {
+    for (const field of ['reads', 'writes', 'refused', 'bytesIn', 'bytesOut', 'examinedRows', 'cachedRows'] as const) {
       this.#rates[field] += rateOf(tally[field], load);
     }
   }
@@ -87,6 +87,8 @@ class Sum<Subject> {
       refusedPerSecond: rounded(refused),
       bytesInPerSecond: rounded(bytesIn),
       bytesOutPerSecond: rounded(bytesOut),
+      examinedRowsPerSecond: rounded(this.#rates.examinedRows),
+      cachedRowsPerSecond: rounded(this.#rates.cachedRows),
       meanMs: this.#calls === 0 ? null : rounded(this.timeMs / this.#calls),
       timeShare: rounded(this.timeMs / allTimeMs || 0),
     };

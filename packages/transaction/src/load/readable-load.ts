@@ -47,7 +47,7 @@ export function readableLoad(load: flotillapb.StoreLoadResponse, allows: AllowsR
 }
 
 function sumOfTallies(rows: readonly flotillapb.SpaceLoad[]): flotillapb.LoadTally {
-  const sum = { reads: 0, writes: 0, refused: 0, bytesIn: 0, bytesOut: 0, timeMs: 0 };
+  const sum = { reads: 0, writes: 0, refused: 0, bytesIn: 0, bytesOut: 0, timeMs: 0, examinedRows: 0, cachedRows: 0 };
   for (const { tally } of rows)
     for (const field of Object.keys(sum) as (keyof typeof sum)[]) sum[field] += tally?.[field] ?? 0;
   return sum;
