@@ -5,6 +5,7 @@ import { archiveMutants } from './mutants/archive-mutants.ts';
 import { checkedCommitMutants } from './mutants/checked-commit-mutants.ts';
 import { clientMutants } from './mutants/client-mutants.ts';
 import { collectionMutants } from './mutants/collection-mutants.ts';
+import { columnCacheMutants } from './mutants/column-cache-mutants.ts';
 import { diskMutants } from './mutants/disk-mutants.ts';
 import { electionMutants } from './mutants/election-mutants.ts';
 import { fileMutants } from './mutants/file-mutants.ts';
@@ -68,6 +69,7 @@ export const mutants: readonly Mutant[] = [
   ...diskMutants,
   ...overloadMutants,
   ...whereMutants,
+  ...columnCacheMutants,
 ];
 
 /** @throws {RangeError} when there is no mutant `id`. */

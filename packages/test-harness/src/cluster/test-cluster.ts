@@ -279,6 +279,7 @@ export class TestCluster implements AsyncDisposable {
       sweeps: this.#sweepsExpiredKeys,
     });
     node.calls = run.calls(createLocalStore(store, undefined, transactions, node.runtime));
+    node.transactions = transactions;
     this.#tally(node, store, transactions);
     node.ledger = new CallLedger();
     node.storeId = store.storeId;

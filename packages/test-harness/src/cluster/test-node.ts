@@ -8,6 +8,7 @@ import type {
 } from '@flotilla/raftstore';
 import type { MemoryLogger, SimulatedRuntime } from '@flotilla/runtime';
 import type { LocalStoreCalls } from '@flotilla/server/local-store';
+import type { TransactionStore } from '@flotilla/transaction/store';
 import type { CallLedger } from './call-ledger.ts';
 import type { NodeRun } from './node-run.ts';
 import type { SchedulerLink } from './scheduler-link.ts';
@@ -30,6 +31,8 @@ export interface TestNode {
   store: RaftStore | undefined;
   /** How clients reach the store that runs. */
   calls: LocalStoreCalls | undefined;
+  /** The store of transactions of the node's latest run. */
+  transactions?: TransactionStore | undefined;
   ledger: CallLedger;
   /** The current run of the node's process, or the last one. */
   run: NodeRun;

@@ -5,6 +5,7 @@ import { EventTrace } from '../event-trace.ts';
 import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
 import { racingCheckedCommits } from './checked-commit-scene.ts';
+import { queriesFromColumnCache } from './column-cache-scene.ts';
 import {
   abandonedBuild,
   formerWriterBehindSplit,
@@ -45,6 +46,7 @@ export const scenes: readonly Scene[] = [
   totalsOfLongScans,
   racingCheckedCommits,
   newcomersWithoutIndexes,
+  queriesFromColumnCache,
 ];
 
 /** The scene that a seed of the profile `scenes` plays. */
