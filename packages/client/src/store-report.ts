@@ -10,10 +10,10 @@ export type StoreReport =
   | { readonly type: 'answered'; readonly store: metapb.Store; readonly status: flotillapb.StoreStatusResponse }
   | { readonly type: 'silent'; readonly store: metapb.Store; readonly reason: string };
 
-/** A store's answer to a question for all stores. A store of an earlier release may not know the question. */
+/** A store's answer to a question for all stores. */
 export type StoreAnswer<Response> =
   | { readonly type: 'answered'; readonly store: metapb.Store; readonly response: Response }
-  | { readonly type: 'silent'; readonly store: metapb.Store; readonly reason: string; readonly isUnsupported: boolean };
+  | { readonly type: 'silent'; readonly store: metapb.Store; readonly reason: string };
 
 /** The status of every store. @throws {ClientError} as `askStores`. */
 export async function fetchStoreReports(parts: StoreCallParts, options: CallOptions): Promise<readonly StoreReport[]> {
@@ -58,7 +58,7 @@ export async function askStores<Request, Response>(
         if (refusal instanceof DeniedError) throw refusal;
         const { cause } = outcome;
         const reason = Error.isError(cause) ? cause.message : String(cause);
-        return { type: 'silent', store, reason, isUnsupported: refusal !== undefined };
+        return { type: 'silent', store, reason };
       }),
     );
   } catch (cause) {

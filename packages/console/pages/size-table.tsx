@@ -25,7 +25,6 @@ function SizeTable() {
   if (answer === undefined) return <p class="soft">Asking the cluster …</p>;
   if (answer instanceof Error) return <p class="notice">{answer.message}</p>;
   const { sizes } = answer;
-  if (sizes === null) return <p class="soft">Sizes are unknown until all nodes run release 0.8.</p>;
   if (sizes.length === 0) return <p class="soft">There are no collections.</p>;
   return (
     <div class="scroll">

@@ -24,8 +24,7 @@ import { ResponseHeaders } from './machine/response-header.ts';
 import { SpaceGuard, type SpaceLimits } from './machine/space-guard.ts';
 import { renewExposedKey } from './machine/token-key.ts';
 import type { ClientPorts } from './port/client-ports.ts';
-import { type CapabilityCheck, createAuthService } from './service/auth-service.ts';
-import { allKeepSecrets, checkCapabilities, knowledgeHeader } from './service/capability-check.ts';
+import { createAuthService } from './service/auth-service.ts';
 import { ClusterRoster } from './service/cluster-roster.ts';
 import { createClusterService, type RemoveStore } from './service/cluster-service.ts';
 import { createElectionService } from './service/election-service.ts';
@@ -37,6 +36,7 @@ import { createMaintenanceService } from './service/maintenance-service.ts';
 import { MemberStateReader } from './service/member-state.ts';
 import { adoptPlannedMembers } from './service/planned-members.ts';
 import { createProbePages } from './service/probe-pages.ts';
+import { allKeepSecrets, knowledgeHeader } from './service/secret-keeping.ts';
 import { createWatchService } from './service/watch-service.ts';
 
 /** The dependencies of the server, which closes none of them. */
@@ -99,8 +99,7 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const context: ServiceContext = { accountChanges, machine, headers, tokens };
   const keepsSecrets = () => allKeepSecrets(schedulerClient, memberId, runtime);
   const keyRenewal = renewExposedKey(machine, keepsSecrets, runtime);
-  const checkCapability = (signal: AbortSignal) => checkCapabilities(schedulerClient, memberId, runtime, signal);
-  const space = new SpaceGuard({ ...options, machine, memberId, checkCapability });
+  const space = new SpaceGuard({ ...options, machine, memberId });
   const { logger } = runtime;
   const guard = { access, logger, userOf: (token: string) => tokens.userOf(token) };
   const roster = new ClusterRoster(options);
@@ -150,9 +149,6 @@ function createServices(
 ): ServedMethod[] {
   const { runtime, schedulerClient, memberState, store } = options;
   const admission = openAdmissionController(store, runtime);
-  const checkCapability: CapabilityCheck = (signal, wanted) => {
-    return checkCapabilities(schedulerClient, store.storeId, runtime, signal, wanted);
-  };
   return [
     ...memberState.holdBack(withAdmission(createKvService(context, space), admission)),
     ...createWatchService(context, runtime, options.progressIntervalMs),
@@ -162,11 +158,10 @@ function createServices(
       ...options,
       version: options.version ?? defaultEtcdVersion,
       space: () => measureSpace(options, context.machine),
-      checkCapability,
       isLearner: () => memberState.isLearner,
       findLeader: async (signal) => (await schedulerClient.getRegion(machineRange.start, signal))?.leader?.storeId,
     }),
-    ...createAuthService(context, checkCapability, keepsSecrets, new Audit(runtime.logger)),
+    ...createAuthService(context, keepsSecrets, new Audit(runtime.logger)),
     ...createLockService(context),
     ...createElectionService(context),
     ...createHealthService(context.machine.replica, memberState),

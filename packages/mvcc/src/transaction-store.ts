@@ -504,13 +504,6 @@ export class TransactionStore {
     return answerReservation(request, this.#steps).then(this.#counts.noteFailure);
   }
 
-  /** Lets a client of release 0.4 or 0.5 go on to its prewrite. A reservation promised nothing. */
-  async reserveKeys(request: kvrpcpb.ReserveKeysRequest): Promise<kvrpcpb.ReserveKeysResponse> {
-    const view = this.#steps.enter(request, { keys: request.keys });
-    const { create } = kvrpcpb.ReserveKeysResponse;
-    return create(view.type === 'refused' ? { regionError: view.error } : { isReserved: true });
-  }
-
   async txnWait(request: kvrpcpb.TxnWaitRequest): Promise<kvrpcpb.TxnWaitResponse> {
     const { waiter } = request;
     const view = this.#steps.enter(request, { keys: waiter === undefined ? [] : [waiter.primaryLock] });

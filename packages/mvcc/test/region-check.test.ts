@@ -76,7 +76,6 @@ const calls: Record<string, Call> = {
   'validateReads of ranges': (store, context) =>
     store.validateReads(kvrpcpb.ValidateReadsRequest.create({ context, ranges: [fields], version: late })),
   awaitUnlock: (store, context) => store.awaitUnlock(kvrpcpb.AwaitUnlockRequest.create({ ...fields, context })),
-  reserveKeys: (store, context) => store.reserveKeys(kvrpcpb.ReserveKeysRequest.create({ context, keys: [key] })),
   claimKeys: (store, context) => reservation(store, { context, claimId: 2 }),
   release: (store, context) => reservation(store, { context, releases: true }),
   txnWait: (store, context) => store.txnWait(kvrpcpb.TxnWaitRequest.create({ ...fields, context })),

@@ -72,7 +72,6 @@ export {
   unreportedRegion,
 } from './operator/region-report.ts';
 export { RegionMirror } from './region-mirror.ts';
-export { isUnimplemented, unlessUnimplemented } from './remote/earlier-version.ts';
 export {
   defaultGrpcSchedulerClientConfig,
   type GrpcSchedulerClientConfig,
@@ -100,6 +99,7 @@ export {
   type SchedulerChangeFields,
   type StoreChangeFields,
 } from './remote/operator-client.ts';
+export { isUnimplemented } from './remote/unimplemented.ts';
 export type {
   BootstrapOutcome,
   RegionWithLeader,

@@ -61,7 +61,7 @@ export interface SchedulerClient {
   getGcSafePoint?(signal?: AbortSignal): Promise<number>;
   /** Moves the safe point forward; resolves with the one that holds, which never goes back. */
   updateGcSafePoint?(safePoint: number, signal?: AbortSignal): Promise<number>;
-  /** The leads that timestamps have had over the scheduler's clock. A scheduler up to release 0.5 tells of none. */
+  /** The leads that timestamps have had over the scheduler's clock. */
   getLeadHistory?(signal?: AbortSignal): Promise<LeadHistory>;
   /** The setting `versionLifetimeSec`, in milliseconds; 0 leaves the lifetime of old versions to whoever collects them. */
   getVersionLifetime?(signal?: AbortSignal): Promise<number>;

@@ -46,7 +46,6 @@ import {
   type GarbageCollectionResult,
   RetryQueue,
   type TransactionEncoding,
-  TransactionError,
   toTransactionError,
 } from '@flotilla/txn-client';
 import {
@@ -103,18 +102,13 @@ export function createTransactionClient<Encoding extends TransactionEncoding = '
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
-/** The sizes of the collections, queues and indexes that the user of a client may read; `undefined` while a node is of release 0.7. */
+/** The sizes of the collections, queues and indexes that the user of a client may read. */
 export async function collectionSizes(
   client: TransactionClient<unknown>,
   options: CollectionCallOptions = {},
-): Promise<CollectionSize[] | undefined> {
+): Promise<CollectionSize[]> {
   assert(client instanceof RoutingTransactionClient, 'a client comes from createTransactionClient');
-  try {
-    return await client.sizes(options);
-  } catch (error) {
-    if (error instanceof TransactionError && error.code === 'unsupported') return undefined;
-    throw error;
-  }
+  return client.sizes(options);
 }
 
 const checkCloseOptions = closeOptionCheck('close');

@@ -50,7 +50,7 @@ export class SecondaryCommits {
       const { items, response } = await this.#requests.group(open, request, { timeoutMs: this.#timeoutMs });
       open = without(open, items);
       if (response.error === undefined || isOfOneTransaction(items)) continue;
-      // A store of an earlier version takes one transaction in a request.
+      // The error may be due to one of the transactions.
       const starts = [...new Set(items.map(({ start }) => start))];
       await Promise.all(starts.map((start) => this.#sendBatch(items.filter((item) => item.start === start))));
     }

@@ -55,7 +55,7 @@ export class TimestampSource {
     return first;
   }
 
-  /** How far a timestamp of about now is ahead of the scheduler's clock, by the latest answer. It is 0 with a scheduler up to release 0.5. */
+  /** How far a timestamp of about now is ahead of the scheduler's clock, by the latest answer. */
   leadAt(timestamp: bigint): number {
     if (this.#leadMs === 0) return 0;
     const physicalMs = msBetween(this.#latest, timestamp);

@@ -33,7 +33,6 @@ const hints: ReadonlyMap<string, string> = new Map([
   ['root user does not have root role', '`flotilla user grant root root` gives it'],
   ['role name not found', '`flotilla role add NAME` makes a role, `flotilla role list` shows all'],
   ['user name not found', '`flotilla user add NAME` makes a user, `flotilla user list` shows all'],
-  ['not capable', 'a node of the cluster is of an older version: upgrade it first'],
 ]);
 
 /** Calls etcd's service `Auth` of any node: users and roles are those of etcd's clients too. */

@@ -12,7 +12,7 @@ import { unfinishedName, warnOfUnfinished } from './unfinished-restores.ts';
 
 interface Listing {
   readonly collections: readonly string[];
-  /** `undefined` if they were not asked for, or the cluster cannot tell them. */
+  /** `undefined` if they were not asked for. */
   readonly sizes: readonly CollectionSize[] | undefined;
 }
 
@@ -27,16 +27,12 @@ export const collectionList: Command<{ readonly sizes?: boolean }> = async (cont
   const { collections, sizes } = listing;
   const note = (text: string): void => terminal.writeError(`${terminal.style('error', 'dim', text)}\n`);
   if (options.json) {
-    await terminal.write(`${JSON.stringify({ collections, sizes: sizes ?? null })}\n`);
+    await terminal.write(`${JSON.stringify({ collections, sizes })}\n`);
   } else if (collections.length + (sizes?.length ?? 0) === 0) {
     if (terminal.isErrorTty) note('no collection holds keys');
   } else if (isTable) {
     for (const page of tableOf(listing, terminal).pages()) await terminal.write(page);
-    note(
-      sizes === undefined
-        ? 'sizes are unknown until all nodes run release 0.8'
-        : 'sizes are estimates for one replica, with old versions',
-    );
+    note('sizes are estimates for one replica, with old versions');
   } else {
     for (const name of collections) await terminal.write(`${escaped(name)}\n`);
   }
@@ -52,17 +48,16 @@ async function list(context: CommandContext, data: DataAccess, wantsSizes: boole
     collections = await client.collections(limits);
   } catch (error) {
     // Only a user who may read all collections can list their keys. The stores tell the others of their own.
-    const sizes = hasCode(error, 'rejected') ? await readSizes() : undefined;
-    if (sizes === undefined) throw error;
+    if (!hasCode(error, 'rejected')) throw error;
+    const sizes = await readSizes();
     return { collections: sizes.flatMap(({ collection, kind }) => (kind === 'index' ? [] : collection)), sizes };
   }
   if (collections.includes(unfinishedName)) await warnOfUnfinished(context, client, collections);
   return { collections, sizes: wantsSizes ? await readSizes() : undefined };
 }
 
-function tableOf({ collections, sizes }: Listing, terminal: Terminal): TextTable {
+function tableOf({ sizes }: Listing, terminal: Terminal): TextTable {
   const table = new TextTable(terminal, ['name', 'kind', 'size'], { freeText: ['name'] });
-  if (sizes === undefined) for (const name of collections) table.push(escaped(name), '', 'unknown');
   for (const { approximateBytes: bytes, collection, index = '(dropped)', kind } of sizes ?? []) {
     const size = bytes < leastShownBytes ? '< 16 KiB' : `~${sizeText(bytes)}`;
     table.push(escaped(collection), kind === 'index' ? `index ${escaped(index)}` : kind, size);

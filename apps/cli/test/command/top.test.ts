@@ -113,7 +113,7 @@ test('on a terminal it fits each size, outlasts an outage, and ends at Ctrl-C', 
   expect(terminal.resizeListeners.size).toBe(0);
 });
 
-test('adds the stores up, and names those that are silent or of an earlier release', async () => {
+test('adds the stores up, and names those that are silent', async () => {
   const stores = [1, 2, 3, 4].map((id) => metapb.Store.create({ id, address: `node-${id}:7410` }));
   const load = await localStore.call(flotillapb.Admin.storeLoad.path, { seconds: mostLoadSeconds });
   const cause = new Error('no');
@@ -140,7 +140,7 @@ test('adds the stores up, and names those that are silent or of an earlier relea
   expect(keys.filter(({ key }) => key === 'counter')).toHaveLength(1);
   stores.splice(0, 2);
   expect(await bench.run('top')).toBe(69);
-  expect(bench.terminal.output).toContain('Store 3 at node-3:7410 runs release 0.7 or earlier');
+  expect(bench.terminal.output).toContain('Store 3 at node-3:7410 did not answer');
   expect(bench.terminal.output).toContain('Store 4 at node-4:7410 did not answer');
 });
 

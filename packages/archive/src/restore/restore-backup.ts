@@ -80,7 +80,7 @@ export async function restoreBackup(
   const begun = await begin(records, fresh, signal);
   const isBegun = begun !== undefined;
   if (isBegun) onNote?.(`going on with the restore that was begun, of ${formatTime(header.timeMs)}`);
-  const succession = new Succession({ header, operators: scheduler, records, clock, signal });
+  const succession = new Succession({ header, operators: scheduler, clock, signal });
   const machine = await records.restoreMachine({ backupId }, signal);
   const checkMachine = (): void => {
     if (machine !== 'notNew' && !(machine === 'absent' && found.hasMachine)) return;

@@ -1,5 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
-import { type OperatorClient, unlessUnimplemented } from '@flotilla/scheduler-client';
+import type { OperatorClient } from '@flotilla/scheduler-client';
 
 /** What operators have told a scheduler, as far as it means something in another cluster. */
 export interface SchedulerSettings {
@@ -21,12 +21,12 @@ export async function applySettings(
   { schedulers = [], settings = [] }: SchedulerSettings,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const present = await unlessUnimplemented(operators.listSettings(signal), []);
+  const present = await operators.listSettings(signal);
   const changes = settings.filter(({ key, value }) =>
     present.some((known) => known.name === key && known.value !== value),
   );
   if (changes.length > 0) await operators.changeSettings(changes, false, signal);
-  if (schedulers.length > 0 && present.length > 0) {
+  if (schedulers.length > 0) {
     const before = (await operators.listSchedulers(signal)).map(({ name }) => name);
     for (const type of new Set([...before, ...schedulers.map(({ key }) => key)].filter(isForWholeCluster))) {
       const state = schedulers.find(({ key }) => key === type)?.value;

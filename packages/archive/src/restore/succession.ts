@@ -1,23 +1,19 @@
 import type { flotillapb } from '@flotilla/protocol';
-import { type Clock, formatDuration } from '@flotilla/runtime';
+import type { Clock } from '@flotilla/runtime';
 import { timestampAfterLoss } from '@flotilla/scheduler';
-import { type OperatorClient, unlessUnimplemented } from '@flotilla/scheduler-client';
-import { BackupError } from '../backup-error.ts';
-import type { ClusterRecords } from './cluster-records.ts';
+import type { OperatorClient } from '@flotilla/scheduler-client';
 
 /** A backup, and the cluster that it is restored into. */
 export interface SuccessionOptions {
   readonly header: flotillapb.BackupHeader;
   readonly operators: Pick<OperatorClient, 'inherit'>;
-  readonly records: Pick<ClusterRecords, 'timestampMs'>;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
-/** Makes a new cluster the successor of the one that a backup came from. A scheduler of an earlier version cannot become one. */
+/** Makes a new cluster the successor of the one that a backup came from. */
 export class Succession {
   readonly #options: SuccessionOptions;
-  #isOffered = true;
 
   constructor(options: SuccessionOptions) {
     this.#options = options;
@@ -31,23 +27,16 @@ export class Succession {
     return Math.max(afterLoss, header.timestampMs + 1);
   }
 
-  /** Lets timestamps leap, before any data come. @throws {BackupError} if an earlier version's clock is behind the backup. */
+  /** Lets timestamps leap, before any data come. */
   async begin(): Promise<void> {
-    const { header, operators, records, signal } = this.#options;
-    const inheriting = operators.inherit(this.timestampMs, [], signal).then(() => true);
-    this.#isOffered = await unlessUnimplemented(inheriting, false);
-    const behindMs = header.timestampMs - (await records.timestampMs(signal));
-    if (behindMs < 0) return;
-    const text = `the scheduler's clock is ${formatDuration(behindMs)} behind the backup`;
-    throw new BackupError('restoreRefused', text, {
-      hint: 'upgrade the new cluster, which then goes on from the time of the backup',
-    });
+    const { operators, signal } = this.#options;
+    await operators.inherit(this.timestampMs, [], signal);
   }
 
   /** Lets the former cluster's clients go on with the new one, once all data are there. */
   async complete(): Promise<void> {
     const { header, operators, signal } = this.#options;
     const formerClusterIds = [header.clusterId, ...(header.formerClusterIds ?? [])].filter((id) => id !== 0);
-    if (this.#isOffered) await operators.inherit(this.timestampMs, formerClusterIds, signal);
+    await operators.inherit(this.timestampMs, formerClusterIds, signal);
   }
 }

@@ -39,7 +39,6 @@ export interface MigrationState {
   /** In rising order. */
   readonly done: readonly number[];
   readonly begun?: BegunStep | undefined;
-  /** Release 0.5 ignores this, and drops it with its writes. That only keeps more programs out. */
   readonly compatible?: Compatibility | undefined;
 }
 

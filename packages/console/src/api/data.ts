@@ -49,15 +49,13 @@ export interface DataSpaces {
 
 /** The answer of `/api/data/sizes`: estimates for one replica of what the sender may read whole, the largest first. */
 export interface DataSizes {
-  /** `null` while a node is of release 0.7. `index` is absent for an index that was dropped. */
-  readonly sizes:
-    | readonly {
-        readonly collection: string;
-        readonly kind: 'collection' | 'queue' | 'index';
-        readonly index?: string | undefined;
-        readonly approximateBytes: number;
-      }[]
-    | null;
+  /** `index` is absent for an index that was dropped. */
+  readonly sizes: readonly {
+    readonly collection: string;
+    readonly kind: 'collection' | 'queue' | 'index';
+    readonly index?: string | undefined;
+    readonly approximateBytes: number;
+  }[];
 }
 
 /** The answer of `/api/data/elsewhere?key=…`: the key spaces beside the raw one that have the key, as far as the sender may read it. */

@@ -1,5 +1,5 @@
 import { type flotillapb, metapb } from '@flotilla/protocol';
-import { RegionMirror, unlessUnimplemented } from '@flotilla/scheduler-client';
+import { RegionMirror } from '@flotilla/scheduler-client';
 import type { ClusterAccess } from './cluster-access.ts';
 
 /** All regions as the scheduler knew them at a moment. */
@@ -54,8 +54,7 @@ export class RegionWatch {
     const [regions, stores, settings] = await Promise.all([
       operators.listRegions(undefined, this.#mirror),
       this.#access.listStores(),
-      // A scheduler of release 0.1 tells no settings.
-      unlessUnimplemented(operators.listSettings(), []),
+      operators.listSettings(),
     ]);
     const present = stores.filter(({ store }) => store?.state !== metapb.StoreState.Tombstone);
     const maxReplicas = Number(settings.find(({ name }) => name === 'maxReplicas')?.value ?? 3);

@@ -17,8 +17,8 @@ export async function readSpaces({ transactions }: ClusterAccess, allows: Allows
 /** The sizes of what a sender may read. */
 export async function readSizes({ transactions }: ClusterAccess, allows: Allows): Promise<DataSizes> {
   const all = allows({ type: 'area', area: 'collections' }) ? await collectionSizes(transactions) : [];
-  const sizes = all?.filter(({ collection }) => allows(readsPrefix(collection, new Uint8Array(0))));
-  return { sizes: sizes?.sort((left, right) => right.approximateBytes - left.approximateBytes) ?? null };
+  const sizes = all.filter(({ collection }) => allows(readsPrefix(collection, new Uint8Array(0))));
+  return { sizes: sizes.sort((left, right) => right.approximateBytes - left.approximateBytes) };
 }
 
 /** Where else a key exists. What cannot be read before `signal` aborts is left out. */

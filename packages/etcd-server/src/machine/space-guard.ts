@@ -25,8 +25,6 @@ export interface SpaceGuardOptions extends SpaceLimits {
   readonly machine: MachineAccess;
   readonly memberId: number;
   readonly runtime: Runtime;
-  /** Makes sure that every store knows of alarms. */
-  readonly checkCapability: (signal: AbortSignal) => Promise<void>;
 }
 
 /**
@@ -97,12 +95,11 @@ export class SpaceGuard {
 
   /** Returns whether the alarm is raised. Reads linearizably, because a replica that catches up passes through sizes of the past. */
   async #raise(): Promise<boolean> {
-    const { machine, memberId, quotaBytes, maxHeapBytes, runtime, checkCapability } = this.#options;
+    const { machine, memberId, quotaBytes, maxHeapBytes, runtime } = this.#options;
     const alarms = decodeAnswer(await machine.read(alarmsQuery)).alarm?.alarms ?? [];
     if (alarms.some(({ alarm }) => alarm === AlarmType.NOSPACE)) return true;
     const usage = decodeAnswer(await machine.read(usageQuery)).administration;
     if (this.#shareOf(usage) <= 1) return false;
-    await checkCapability(this.#closing.signal);
     const alarm = { action: AlarmRequestAlarmAction.ACTIVATE, memberID: BigInt(memberId), alarm: AlarmType.NOSPACE };
     decodeAnswer(await machine.write(Command.encode(Command.create({ alarm }))));
     runtime.logger.error(

@@ -12,21 +12,14 @@ const bcryptCost = 10;
 /** bcrypt knows no more of a password than this many bytes. */
 const mostPasswordBytes = 72;
 
-/** Makes sure that every store of the cluster knows accounts, and grants, before the first of them is written. */
-export type CapabilityCheck = (signal: AbortSignal, wanted?: 'accounts' | 'grants') => Promise<void>;
-
 /** etcd's service `Auth`. Passwords are hashed here: the log has hashes alone. */
 export function createAuthService(
   context: ServiceContext,
-  checkCapability: CapabilityCheck,
   keepsSecrets: () => Promise<boolean>,
   audit: Audit,
 ): ServedMethod[] {
   const calls = new MachineCalls(context);
   const change = async (call: Call, account: Partial<coordinationpb.AccountChange>) => {
-    const { roleGrantPermission, roleRevokePermission } = account;
-    const isGrant = (roleGrantPermission?.grant ?? roleRevokePermission?.grant) !== undefined;
-    await checkCapability(call.signal, isGrant ? 'grants' : 'accounts');
     const answer = await calls.command(call, { account: coordinationpb.AccountChange.create(account) }, 'account');
     audit.note('change of users', nameOf(call), describeChange(account));
     return { header: calls.headerOf(answer) };

@@ -34,8 +34,6 @@ export interface MaintenanceOptions {
   /** The store that leads the machine's region, for a store that has no replica of it. */
   readonly findLeader: (signal: AbortSignal) => Promise<number | undefined>;
   readonly isLearner: () => boolean;
-  /** Makes sure that every store knows of alarms. */
-  readonly checkCapability: (signal: AbortSignal) => Promise<void>;
 }
 
 /** etcd's service `Maintenance`. */
@@ -52,7 +50,6 @@ export function createMaintenanceService(context: ServiceContext, options: Maint
     }),
     unary(Maintenance.alarm, async (request, call) => {
       const isQuestion = request.action === etcdserverpb.AlarmRequestAlarmAction.GET;
-      if (!isQuestion) await options.checkCapability(call.signal);
       const answer = isQuestion
         ? await calls.query(call, { alarm: request }, 'alarm')
         : await calls.command(call, { alarm: request }, 'alarm');

@@ -6,7 +6,6 @@ import type { BootstrapOutcome, RegionWithLeader, RosterFields, SchedulerClient 
 import { isSchedulerError, SchedulerError } from '../scheduler-error.ts';
 import { checkSplitCount } from '../split-exchange.ts';
 import { checkTimestampCount } from '../timestamp-count.ts';
-import { unlessUnimplemented } from './earlier-version.ts';
 import {
   type GrpcSchedulerClientConfig,
   type ResolvedClientConfig,
@@ -160,8 +159,8 @@ export class GrpcSchedulerClient implements SchedulerClient {
   }
 
   async getVersionLifetime(signal?: AbortSignal): Promise<number> {
-    const listed = await unlessUnimplemented(this.#ask(flotillapb.Scheduling.listSettings, {}, signal), undefined);
-    const seconds = listed?.settings.find(({ name }) => name === 'versionLifetimeSec')?.value ?? 0;
+    const listed = await this.#ask(flotillapb.Scheduling.listSettings, {}, signal);
+    const seconds = listed.settings.find(({ name }) => name === 'versionLifetimeSec')?.value ?? 0;
     return Math.round(Number(seconds) * 1_000);
   }
 

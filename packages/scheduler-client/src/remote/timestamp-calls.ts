@@ -1,5 +1,5 @@
 import { schedulerpb } from '@flotilla/protocol';
-import { type CallLimits, type CallOutcome, type Connection, firstAnswer, grpcStatus } from '@flotilla/rpc';
+import type { Connection } from '@flotilla/rpc';
 import { refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import type { GrpcSchedulerClientConfig } from './grpc-client-config.ts';
 import type { SchedulerConnection } from './scheduler-connection.ts';
@@ -11,7 +11,7 @@ export type TimestampConnection = Pick<
   'connect' | 'rotate' | 'isClosed' | 'endpoint' | 'clusterId'
 >;
 
-const { allocTimestamps, tso } = schedulerpb.Scheduler;
+const { allocTimestamps } = schedulerpb.Scheduler;
 
 /**
  * Asks the scheduler for timestamps, over a connection of their own. So they wait behind no large answer, and those that a silent member
@@ -21,8 +21,6 @@ export class TimestampCalls {
   readonly #scheduler: TimestampConnection;
   readonly #config: Pick<GrpcSchedulerClientConfig, 'requestTimeoutMs'>;
   #connection: Connection | undefined;
-  /** Whether the member gives timestamps only over a stream, as one of release 0.1 does. Any failure has this asked anew. */
-  #needsStream = false;
 
   constructor(scheduler: TimestampConnection, config: Pick<GrpcSchedulerClientConfig, 'requestTimeoutMs'>) {
     this.#scheduler = scheduler;
@@ -43,13 +41,12 @@ export class TimestampCalls {
     this.#connection ??= scheduler.connect(endpoint);
     const connection = this.#connection;
     const limits = { signal, timeoutMs: this.#config.requestTimeoutMs };
-    const outcome = await this.#ask(connection, { header: { clusterId }, count }, limits);
+    const outcome = await connection.call(allocTimestamps, { header: { clusterId }, count }, limits);
     if (outcome.type === 'answered') {
       refuseHeaderError(outcome.response.header, clusterId);
       if (outcome.response.timestamp === undefined) throw new SchedulerError('unknown', 'no timestamp came');
       return outcome.response.timestamp;
     }
-    this.#needsStream = false;
     refuseIfAborted(signal);
     if (scheduler.isClosed) throw new SchedulerError('closed', 'the client was closed');
     const error = errorOfFailure(outcome, endpoint);
@@ -63,18 +60,5 @@ export class TimestampCalls {
   close(): void {
     this.#connection?.close();
     this.#connection = undefined;
-  }
-
-  async #ask(
-    connection: Connection,
-    request: schedulerpb.TsoRequest,
-    limits: CallLimits,
-  ): Promise<CallOutcome<schedulerpb.TsoResponse>> {
-    if (!this.#needsStream) {
-      const outcome = await connection.call(allocTimestamps, request, limits);
-      if (outcome.type !== 'refused' || outcome.cause.code !== grpcStatus.UNIMPLEMENTED) return outcome;
-      this.#needsStream = true;
-    }
-    return firstAnswer((events) => connection.stream(tso, events, limits), request);
   }
 }

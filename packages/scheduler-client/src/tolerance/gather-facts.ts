@@ -1,7 +1,6 @@
 import { metapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { memberAddresses } from '../member-address.ts';
-import { unlessUnimplemented } from '../remote/earlier-version.ts';
 import { clusterIdsAt } from '../remote/lost-majority.ts';
 import type { OperatorClient } from '../remote/operator-client.ts';
 import type { AskedStore, ToleranceFacts } from './raft-groups.ts';
@@ -19,7 +18,7 @@ export interface ToleranceSources<Store extends AskedStore> {
 }
 
 /**
- * Asks for all that `judgeTolerance` needs, which takes the permission `monitor`. Nodes of earlier versions can answer too.
+ * Asks for all that `judgeTolerance` needs, which takes the permission `monitor`.
  *
  * @throws {SchedulerError} when the scheduler does not answer; what `askStores` throws.
  */
@@ -29,9 +28,9 @@ export async function gatherToleranceFacts<Store extends AskedStore>(
   const { askStores, clusterId, operators, runtime, signal } = sources;
   // The scheduler comes first: its answer may wait for an election, and those of the stores would be old by then.
   const [members, settings, listed = []] = await Promise.all([
-    unlessUnimplemented(operators.listMembers(signal), []),
-    unlessUnimplemented(operators.listSettings(signal), []),
-    operators.listStores && unlessUnimplemented(operators.listStores(signal), []),
+    operators.listMembers(signal),
+    operators.listSettings(signal),
+    operators.listStores?.(signal),
   ]);
   const stores = (await askStores()).filter(({ store }) => store.state !== metapb.StoreState.Tombstone);
   const followers = members.flatMap(({ isLeader, isVoter, member }) => (isVoter && !isLeader && member) || []);

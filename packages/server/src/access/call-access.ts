@@ -95,7 +95,6 @@ const tables = [
     kvCheckSecondaryLocks: storeCall(transaction.checkSecondaryLocks),
     kvAwaitUnlock: storeCall(transaction.awaitUnlock),
     kvClaimKeys: storeCall(transaction.claimKeys),
-    kvReserveKeys: storeCall(transaction.reserveKeys),
     kvTxnWait: storeCall(transaction.txnWait),
     kvGc: storeCall(transaction.gc, admin),
     kvScanLocks: storeCall(transaction.scanLocks, admin),

@@ -8,7 +8,7 @@ export interface KnownPeer {
   readonly user: string | undefined;
 }
 
-/** Who is at the other end of a connection. A proven user counts for more than the client's word. A client of release 0.7 tells nothing. */
+/** Who is at the other end of a connection. A proven user counts for more than the client's word. */
 export function connectedClient({ address = '', user }: KnownPeer, told?: ClientInfo): ClientInfo {
   const host = address.replace(/^::ffff:(?=\d+\.)|:\d+$/g, '');
   return boundedClient({ ...told, host: told?.host || host, user: user ?? told?.user });

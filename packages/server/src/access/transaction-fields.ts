@@ -27,8 +27,6 @@ const maxSecondaries = 65_536;
 const maxSecondaryBytes = 1024 * 1024;
 /** A lock's ttl counts from its transaction's start, and the garbage collector ends a transaction that is older than an hour. */
 const maxLockTtlMs = 24 * 3_600_000;
-/** Clients of the releases 0.4 and 0.5 reserve up to 64 keys. */
-const maxReservedKeys = 256;
 const maxPassedLocks = 16_384;
 /** Each may take a pass over the region. Clients send one at a time. */
 const maxRanges = 64;
@@ -82,7 +80,6 @@ const readKey: Rule<Uint8Array> = { ...key, demandsOf: (one) => readsKeys(area, 
 const writtenKey: Rule<Uint8Array> = { ...key, demandsOf: (one) => writesKeys(area, [one]) };
 const anyKeys = list<Uint8Array, unknown>(maxKeys, key);
 const writtenKeys: Rule<readonly Uint8Array[]> = { ...anyKeys, demandsOf: (keys) => writesKeys(area, keys) };
-const reservedKeys = { context, keys: { ...writtenKeys, ...list<Uint8Array, unknown>(maxReservedKeys, key) } };
 
 /** What a writer says of reservations. Only its client knows the id of a reservation. */
 const reservationFields = { claimId: compared, endsClaim: flag, givesWay: flag, overrules: flag };
@@ -353,14 +350,6 @@ export const transactionFields = {
         demandsOf: ({ endKey, startKey }) => writesRange(area, startKey, endKey),
       }),
     ),
-  }),
-
-  reserveKeys: message<kvrpcpb.ReserveKeysRequest>({
-    ...{ ...reservedKeys, startVersion: compared, waitMs: boundedByHandler, releases: flag },
-    further: also(list(maxReservedKeys, message<kvrpcpb.RegionKeys, unknown>(reservedKeys)), (parts) => {
-      const count = parts.reduce((sum, { keys }) => sum + keys.length, 0);
-      return count > maxReservedKeys ? `${count} keys, the limit is ${maxReservedKeys}` : undefined;
-    }),
   }),
 
   /** Any user of transactions may follow a chain of waits. Only one who may write a transaction's primary key may speak for it. */

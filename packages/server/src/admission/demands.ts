@@ -133,7 +133,7 @@ export const demands: ReadonlyMap<string, DemandOf> = new Map([
   ...[
     ...[Transactions.kvTxnHeartBeat, Transactions.kvWatermark, Transactions.kvReadClock, Transactions.kvSteerFeed],
     ...[Transactions.kvAwaitChange, Transactions.kvAwaitUnlock, Transactions.kvClaimKeys, Transactions.kvTxnWait],
-    ...[Transactions.kvReserveKeys, Commits.surveyCommits, ...Object.values(Purges), ...Object.values(Holders)],
+    ...[Commits.surveyCommits, ...Object.values(Purges), ...Object.values(Holders)],
   ].map(({ path }) => [path, uncounted] as const),
 ]);
 

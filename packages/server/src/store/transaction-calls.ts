@@ -155,7 +155,6 @@ function serveResolutionCalls(serve: Serve, store: TransactionStore, config: Ser
   );
   serve(Transactions.kvScanLocks, (request) => store.scanLocks(request));
   serve(Transactions.kvAwaitUnlock, (request) => store.awaitUnlock(withShortWait(request)));
-  serve(Transactions.kvReserveKeys, (request) => store.reserveKeys(request));
   serve(Transactions.kvClaimKeys, (request, sender) =>
     store.claimKeys({
       ...withShortWait(request),

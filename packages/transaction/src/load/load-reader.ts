@@ -49,13 +49,11 @@ export class LoadReader {
         stores.push({ storeId, load: allows === undefined ? answer.response : readableLoad(answer.response, allows) });
         continue;
       }
-      const cause = answer.isUnsupported ? 'earlierRelease' : 'silent';
-      const trouble = answer.isUnsupported ? 'runs release 0.7 or earlier, which keeps no accounts' : 'did not answer';
       missingStores.push({
         storeId,
         address,
-        cause,
-        what: `Store ${storeId} at ${address} ${trouble}, so its calls are missing`,
+        cause: 'silent',
+        what: `Store ${storeId} at ${address} did not answer, so its calls are missing`,
       });
     }
     await this.#learnIndexNames(stores, signal);

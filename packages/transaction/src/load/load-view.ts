@@ -74,7 +74,7 @@ export interface MissingStore {
   readonly storeId: number;
   readonly address: string;
   /** It has not answered, or its release keeps no accounts. */
-  readonly cause: 'silent' | 'earlierRelease';
+  readonly cause: 'silent';
   /** A sentence without its full stop. */
   readonly what: string;
 }

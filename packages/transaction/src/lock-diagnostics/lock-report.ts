@@ -166,9 +166,7 @@ function notesOf({ bareRegions, failures, isCut }: LockSurvey, tellsReason: bool
   if (failures.length > 0)
     notes.push(`the locks of ${regions(failures.length)} could not be read${tellsReason ? `: ${failures[0]}` : ''}`);
   if (bareRegions > 0)
-    notes.push(
-      `clients, claims and waiters are missing for ${regions(bareRegions)} whose leader is of release 0.7 or has just changed`,
-    );
+    notes.push(`clients, claims and waiters are missing for ${regions(bareRegions)} whose leader has just changed`);
   if (isCut) notes.push('there are more locks or transactions than a list has room for');
   return notes;
 }

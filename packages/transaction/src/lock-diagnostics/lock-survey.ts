@@ -1,5 +1,5 @@
 // Finds the holders of locks and reservations in a whole database. Each store tells of the regions that it leads. A region that no answer covers,
-// because its leader is of release 0.7 or has just changed, is asked for its bare locks.
+// because its leader has just changed, is asked for its bare locks.
 import { refusedError, type StoreChannels } from '@flotilla/client';
 import { flotillapb, kvrpcpb, type MethodDefinition, metapb } from '@flotilla/protocol';
 import { compareKeys, successorOf } from '@flotilla/region';

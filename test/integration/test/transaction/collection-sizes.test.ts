@@ -17,17 +17,17 @@ test('sizes are added up over regions, and a user is told only of the own collec
   // The database takes the last writes a moment after they are applied.
   await cluster.sleep(500);
   const whole = await cluster.run(collectionSizes(db));
-  expect(whole?.map(({ collection, index, kind }) => [collection, kind, index])).toEqual([
+  expect(whole.map(({ collection, index, kind }) => [collection, kind, index])).toEqual([
     ['a', 'collection', undefined],
     ['a', 'index', 'at'],
     ['ab', 'collection', undefined],
     ['ab', 'index', 'at'],
   ]);
-  expect((whole?.[0]?.approximateBytes ?? 0) / 100_000).toBeCloseTo(1, 1);
+  expect((whole[0]?.approximateBytes ?? 0) / 100_000).toBeCloseTo(1, 1);
   await cluster.orders.split(clusterKeyOf(Buffer.concat([collectionPrefix('a'), Buffer.from('k2')])));
   expect(await cluster.run(collectionSizes(db))).toEqual(whole);
   const user = cluster.createTransactionClient('user', { admit: userOf(cluster, 'ab', ['read']) });
-  expect(await cluster.run(collectionSizes(user))).toEqual(whole?.slice(2));
+  expect(await cluster.run(collectionSizes(user))).toEqual(whole.slice(2));
 });
 
 test('more queues than one answer holds are each told once', async () => {

@@ -226,7 +226,7 @@ test('the locks of a store that lacks the calls are listed and aborted all the s
   const tx = await forget();
   expect(await cluster.run(operator.list())).toMatchObject({
     transactions: [{ client: null, lockCount: 2, collections: ['orders', 'users'] }],
-    notes: [expect.stringContaining('missing for 2 regions whose leader is of release 0.7')],
+    notes: [expect.stringContaining('missing for 2 regions whose leader has just changed')],
   });
   expect(await abortFirst()).toEqual({ outcome: 'aborted', removedLocks: 2 });
   await expect(cluster.run(tx.commit())).rejects.toMatchObject({ code: 'conflict' });

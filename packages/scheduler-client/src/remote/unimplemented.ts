@@ -6,11 +6,3 @@ export function isUnimplemented(error: unknown): boolean {
   const cause = error.cause as { readonly code?: unknown } | undefined;
   return cause?.code === grpcStatus.UNIMPLEMENTED || isUnimplemented(cause);
 }
-
-/** The answer of a call, or `fallback` where the scheduler is of an earlier version that lacks the call. */
-export function unlessUnimplemented<T>(call: Promise<T>, fallback: T): Promise<T> {
-  return call.catch((error: unknown) => {
-    if (!isUnimplemented(error)) throw error;
-    return fallback;
-  });
-}
