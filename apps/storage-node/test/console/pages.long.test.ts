@@ -315,6 +315,16 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
       await page.getByText('100 of 121 entries').waitFor();
       await page.getByRole('columnheader', { name: hostile }).waitFor();
+      // Upwards, downwards, and by the keys again.
+      for (const [row, key] of [
+        [3, '["us", 1]'],
+        [1, '["eu", 119]'],
+        [3, '["eu", 2]'],
+      ] as const) {
+        await press('seq');
+        await page.locator(`.entries tbody tr:nth-child(${row}) th`).getByText(key, { exact: true }).waitFor();
+        await page.getByText('100 of 121 entries').waitFor();
+      }
       await page.getByText('Columns').click();
       await page.getByRole('checkbox', { name: 'seq' }).uncheck();
       await page.getByRole('columnheader', { name: 'seq' }).waitFor({ state: 'detached' });
