@@ -105,6 +105,11 @@ export class CollectionTexts implements EntryTexts {
     return { key, value: isExact ? given.value : await this.value(key, given.value) };
   }
 
+  /** How the collection stores documents. */
+  async documentKind(): Promise<'json' | 'structured'> {
+    return this.#valuesOf(await this.#usualKinds()) === 'structured' ? 'structured' : 'json';
+  }
+
   /** Programs read JSON unless they say otherwise, so plain text needs an option where no entry shows that they read text. */
   async refusePlainText(given: Uint8Array): Promise<void> {
     if (!this.#isText || this.#args.values !== undefined || this.#args.force === true) return;

@@ -1,6 +1,8 @@
 import { hasCode } from '@flotilla/runtime';
+import { contentOfText } from '@flotilla/transaction';
 import type { KeyAccess } from '../cluster-connection.ts';
 import { type CommandContext, CommandError } from '../command-context.ts';
+import { hasExtendedJson, withoutExtendedJson } from '../load/extended-json.ts';
 import type { InputRecord } from '../load/input-record.ts';
 import { malformed, withinLimits } from '../load/record-line.ts';
 import { CollectionTexts } from './collection-texts.ts';
@@ -19,11 +21,17 @@ export async function* fittedRecords(
     let { content } = record;
     try {
       if (content.type === 'record') {
+        const json = content.isExtendedJson === true ? Buffer.from(content.value).toString() : '';
+        if (hasExtendedJson(json)) {
+          const kind = await texts.documentKind();
+          content = { ...content, value: contentOfText(withoutExtendedJson(json, kind), kind) };
+        }
         if (content.isForeign === true) await texts.refusePlainText(content.value);
         content = withinLimits({ ...content, ...(await texts.record(content)) }, keys.limits);
       }
     } catch (error) {
-      if (!(error instanceof CommandError || hasCode(error, 'invalidArgument'))) throw error;
+      if (!(error instanceof CommandError || error instanceof RangeError || hasCode(error, 'invalidArgument')))
+        throw error;
       content = malformed((error as Error).message);
     }
     yield { ...record, content };

@@ -6,6 +6,7 @@ import type { KeyReads } from '../cluster-connection.ts';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import type { ColumnType } from '../load/column-type.ts';
+import { namesOfColumn } from '../load/nested-columns.ts';
 
 /** The search for a field that few documents have ends after so many, at each end of the collection. */
 const searchLimit = { entries: 10_000, bytes: 32 * 1024 * 1024 };
@@ -21,7 +22,7 @@ export async function checkGuessedTypes(
   const others = new Map<string, string>();
   for await (const document of storedDocuments(keys, signal)) {
     for (const [name, type] of unconfirmed) {
-      const stored = Object.hasOwn(document, name) ? typeOf(document[name]) : undefined;
+      const stored = typeOf(namesOfColumn(name).reduce(ownField, document));
       if (stored === type) unconfirmed.delete(name);
       else if (stored !== undefined) others.set(name, stored);
     }
@@ -56,6 +57,10 @@ async function* storedDocuments(keys: KeyReads, signal: AbortSignal): AsyncGener
   } catch (error) {
     if (!hasCode(error, 'denied') && !hasCode((error as Error).cause, 'denied')) throw error;
   }
+}
+
+function ownField(value: unknown, name: string): unknown {
+  return Object.hasOwn(Object(value), name) ? (value as Record<string, unknown>)[name] : undefined;
 }
 
 function typeOf(field: unknown): ColumnType | undefined {

@@ -27,10 +27,13 @@ export function unguarded(text: string): string {
   return text.startsWith(formulaGuard) ? text.slice(formulaGuard.length) : text;
 }
 
+/** PostgreSQL writes `t` and `f`. */
+const booleans = new Map(Object.entries({ true: 'true', false: 'false', t: 'true', f: 'false' }));
+
 /** The JSON text of a cell; `undefined` when the cell does not have the type. */
 export function cellJson(cell: string, type: ColumnType, style: NumberStyle): string | undefined {
   if (type === 'number') return numberJson(cell.trim(), style);
-  if (type === 'boolean') return /^(true|false)$/.exec(cell.trim().toLowerCase())?.[0];
+  if (type === 'boolean') return booleans.get(cell.trim().toLowerCase());
   if (type === 'json') return compactJson(cell);
   return JSON.stringify(type === 'guarded' ? unguarded(cell) : cell);
 }
@@ -75,7 +78,8 @@ export class ColumnSurvey {
     const text = cell.trim();
     if (text === '') return;
     this.#isEmpty = false;
-    this.#isBoolean &&= cellJson(text, 'boolean', this.#style) !== undefined;
+    // A capital letter is no work of PostgreSQL, and may be a size or a sex.
+    this.#isBoolean &&= booleans.has(text.length === 1 ? text : text.toLowerCase());
     this.#hasNumeral ||= /^[-+−(\p{Sc}\s.]*\d[\d.,'’\s]*(e[+-]?\d+)?[-%)\p{Sc}]?$/iu.test(text);
     if (this.#firstNonNumber !== undefined) return;
     if (!isPlainNumber(text, this.#style)) this.#firstNonNumber = text;

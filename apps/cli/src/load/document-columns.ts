@@ -9,7 +9,10 @@ import {
   type NumberStyle,
   typedName,
 } from './column-type.ts';
-import { documentRecord, malformed, type RecordLine } from './record-line.ts';
+import { copyNull, textOfCopyCell } from './copy-text.ts';
+import { mongoKeyField, objectIdOfCell } from './extended-json.ts';
+import { columnOfField, membersOfCells, namesOfColumn, overlapOf, type PlacedCell } from './nested-columns.ts';
+import { backslashDoubt, documentRecord, malformed, type RecordLine } from './record-line.ts';
 import { notUtf8 } from './table-records.ts';
 import type { TableShape } from './table-shape.ts';
 
@@ -22,8 +25,18 @@ export interface ColumnOptions {
   readonly decimalComma?: boolean | undefined;
 }
 
+/** How a table writes an empty text, an absent field and special characters. */
+export interface CellStyle {
+  /** `escapes` is the text format of psql. If it is not known, a cell that psql may have written with an escape is refused. */
+  readonly backslashes: 'keep' | 'escapes' | undefined;
+  /** Where even the heading stands in quotes, `""` is an empty cell like any other. */
+  readonly quotesAll: boolean;
+}
+
 interface Column {
   readonly name: string;
+  /** The names on the way to the column's field. */
+  readonly names: readonly string[];
   /** The type that the heading or the user has given. */
   type: ColumnType | undefined;
   /** Whether the type is only the default for keys. */
@@ -38,24 +51,29 @@ const typeOf = ({ type, survey }: Column): ColumnType => type ?? survey.type;
 export class DocumentColumns {
   readonly #columns: readonly Column[];
   readonly #key: Column;
-  readonly #style: NumberStyle;
+  readonly #style: NumberStyle & CellStyle;
+  readonly #hasObjectIds: boolean;
 
   /** @throws {CommandError} for a heading that cannot name fields, and for types that do not fit it. */
-  constructor(file: string, table: TableShape, { key, types, decimalComma }: ColumnOptions) {
-    this.#style = { separator: table.separator, decimalComma };
-    this.#columns = (table.heading ?? []).map((cell, at) => ({
-      ...typedName(cell),
-      ...(at === table.key && key !== undefined ? { name: key } : {}),
-      survey: new ColumnSurvey(this.#style),
-    }));
+  constructor(file: string, table: TableShape, { key, types, decimalComma }: ColumnOptions, style: CellStyle) {
+    this.#style = { ...style, separator: table.separator, decimalComma };
+    this.#columns = (table.heading ?? []).map((cell, at) => {
+      const { name: own, type } = typedName(cell);
+      const name = at === table.key && key !== undefined && own !== columnOfField(key) ? key : own;
+      return { name, names: namesOfColumn(name), type, survey: new ColumnSurvey(this.#style) };
+    });
     this.#key = this.#columns[table.key]!;
     this.#key.isAssumed = this.#key.type === undefined;
     this.#key.type ??= 'text';
     const names = this.#columns.map(({ name }) => name).filter((name) => name !== '');
     if (names.some((name) => name.includes('\ufffd')))
       throw new CommandError(`the heading of ${file} is ${notUtf8}`, exitCode.badData);
-    const twice = names.find((name, at) => names.indexOf(name) !== at);
-    if (twice !== undefined) throw new CommandError(`${file} has two columns ${shown(twice)}`, exitCode.badData);
+    const [outer, inner] = overlapOf(names) ?? [];
+    if (outer !== undefined && inner !== undefined) {
+      const columns = outer === inner ? shown(outer) : `for one field, ${shown(outer)} and ${shown(inner)}`;
+      throw new CommandError(`${file} has two columns ${columns}`, exitCode.badData);
+    }
+    this.#hasObjectIds = names.includes(mongoKeyField);
     for (const given of types?.split(',') ?? []) {
       const { name, type } = typedName(given);
       const column = this.#columns.find((each) => each.name === name);
@@ -75,7 +93,10 @@ export class DocumentColumns {
   }
 
   survey(row: readonly string[]): void {
-    for (const [at, { type, survey }] of this.#columns.entries()) if (type === undefined) survey.add(row[at] ?? '');
+    for (const [at, { type, survey }] of this.#columns.entries()) {
+      const cell = row[at] ?? '';
+      if (type === undefined && (cell !== copyNull || this.#style.backslashes === 'keep')) survey.add(cell);
+    }
   }
 
   /** The columns with their types, as `--types` takes them. */
@@ -109,11 +130,28 @@ export class DocumentColumns {
     });
   }
 
-  recordOf(row: readonly string[]): RecordLine {
-    const members = new Map<string, string>();
+  recordOf(row: readonly string[], isQuoted: (column: number) => boolean): RecordLine {
+    const { backslashes, quotesAll } = this.#style;
+    const cells: PlacedCell[] = [];
+    let key: string | undefined;
     for (const [at, column] of this.#columns.entries()) {
-      const cell = row[at] ?? '';
-      if (cell.trim() === '') continue;
+      let cell = row[at] ?? '';
+      if (backslashes !== 'keep' && cell.includes('\\')) {
+        const text = textOfCopyCell(cell);
+        if (backslashes === undefined && (text !== undefined || cell === copyNull)) return malformed(backslashDoubt);
+        if (cell === copyNull) continue;
+        if (backslashes === 'escapes' && text === undefined)
+          return malformed(
+            `${shown(cell)} has a backslash that begins no escape; --backslashes keep takes it as it is`,
+          );
+        cell = text ?? cell;
+      }
+      if (this.#hasObjectIds) cell = objectIdOfCell(cell) ?? cell;
+      if (cell.trim() === '') {
+        const isWritten =
+          backslashes === 'escapes' || (cell === '' ? !quotesAll && isQuoted(at) : !column.survey.isEmpty);
+        if (!isWritten || typeOf(column) !== 'text' || column.name === '' || column === this.#key) continue;
+      }
       if (cell.includes('\ufffd')) return malformed(notUtf8);
       if (column.name === '') return malformed(`column ${at + 1} holds ${shown(cell)}, but has no name in the heading`);
       const type = typeOf(column);
@@ -123,8 +161,9 @@ export class DocumentColumns {
       if (json === undefined || isUnforeseen) {
         return malformed(`${shown(cell)} does not fit the column ${column.name}:${type}; --types chooses another type`);
       }
-      members.set(column.name, json);
+      cells.push([column.names, json]);
+      if (column === this.#key) key = json;
     }
-    return documentRecord(members, this.#key.name);
+    return documentRecord(membersOfCells(cells), this.#key.name, key);
   }
 }

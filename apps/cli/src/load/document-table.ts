@@ -2,7 +2,9 @@ import { assert, utf8BytesOf } from '@flotilla/runtime';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { ColumnSurvey, type ColumnType, formulaGuard, typedName } from './column-type.ts';
+import { objectIdOfCell } from './extended-json.ts';
 import { type Members, stringOf } from './json-members.ts';
+import { columnOfField } from './nested-columns.ts';
 import { plainName } from './table-shape.ts';
 import { field, hasLostCharacters, isFormula } from './table-writer.ts';
 
@@ -41,8 +43,9 @@ export class DocumentTable {
 
   /** The first line. It names a column's type only where `load` would otherwise read something else. */
   get heading(): string {
-    const cells = [...this.#columns].map(([name, { type = 'text', survey }]) => {
-      const detected = name === this.#keyName ? 'text' : survey.type;
+    const cells = [...this.#columns].map(([field, { type = 'text', survey }]) => {
+      const name = columnOfField(field);
+      const detected = field === this.#keyName ? 'text' : survey.type;
       const isClear =
         type === detected &&
         survey.twins === undefined &&
@@ -84,6 +87,7 @@ function typeOf(json: string): ColumnType {
   if (text === undefined) return Number.isFinite(Number(json)) ? 'number' : 'json';
   // An empty cell stands for an absent field.
   if (text.trim() === '' || hasLostCharacters(text) || utf8BytesOf(text) === undefined) return 'json';
+  if (objectIdOfCell(text) !== undefined) return 'json';
   return isFormula(text) ? 'guarded' : 'text';
 }
 

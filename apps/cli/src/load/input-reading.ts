@@ -2,7 +2,9 @@ import { collectionLimits } from '../collection-limits.ts';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import type { ColumnType } from './column-type.ts';
+import { backslashesOfSample } from './copy-text.ts';
 import { type ColumnOptions, DocumentColumns } from './document-columns.ts';
+import { mongoKeyField } from './extended-json.ts';
 import { InputPreview } from './input-preview.ts';
 import { membersOf, stringOf } from './json-members.ts';
 import { detectFormat, type RecordSource, recordSource, type SourceOptions, tableSource } from './record-source.ts';
@@ -28,6 +30,9 @@ export interface InputReading {
   readonly guessedTypes?: ReadonlyMap<string, ColumnType>;
 }
 
+/** As the files of `mongoexport` do. */
+const beginsWithId = /^\ufeff?(?:_id,|[\s[]*\{\s*"_id"\s*:)/;
+
 type Note = (text: string) => void;
 
 /**
@@ -38,10 +43,12 @@ type Note = (text: string) => void;
  */
 export async function inputReading(
   text: TextInput,
-  options: ReadingOptions,
+  given: ReadingOptions,
   note: Note,
   interrupt: AbortSignal,
 ): Promise<InputReading> {
+  const withId = { ...given, key: given.key ?? mongoKeyField };
+  const options = allowsDocuments(withId) && beginsWithId.test(text.sample.toString()) ? withId : given;
   const hasColumnOptions = options.types !== undefined || options.decimalComma === true;
   const isAsked = options.documents === true || hasColumnOptions;
   if (!allowsDocuments(options)) {
@@ -60,7 +67,8 @@ export async function inputReading(
       note(`${text.name} is read as keys and values; --documents stores whole records`);
       return { source: recordSource(text, options, note) };
     }
-    return tableDocuments(preview, layout, note);
+    const backslashes = options.backslashes ?? (format === 'csv' ? 'keep' : backslashesOfSample(sample));
+    return tableDocuments(preview, { ...layout, backslashes }, note);
   }
   if (hasColumnOptions)
     throw new CommandError('--types and --decimal-comma are for tables; JSON has its own types', exitCode.usage);
@@ -106,8 +114,12 @@ async function mayBeJsonPairs(
 
 async function tableDocuments(preview: InputPreview, options: ReadingOptions, note: Note): Promise<InputReading> {
   const { sample, name } = preview.input;
-  const table = tableShape(sample.toString(), name, { ...options, documents: true });
-  const columns = new DocumentColumns(name, table, options);
+  const { backslashes, quotes } = options;
+  const text = sample.toString();
+  const keepsQuotes = options.separator === '\t' && (quotes === 'keep' || (backslashes === 'escapes' && !quotes));
+  const table = tableShape(text, name, { ...options, keepsQuotes, documents: true });
+  const quotesAll = /^\ufeff?\s*".*"\s*$/.test(text.split(/\r\n|\r|\n/)[table.linesBefore - 1] ?? '');
+  const columns = new DocumentColumns(name, table, options, { backslashes, quotesAll });
   if (columns.needsSurvey) {
     const survey = (row: readonly string[]) => {
       columns.survey(row);
@@ -120,7 +132,7 @@ async function tableDocuments(preview: InputPreview, options: ReadingOptions, no
   }
   const decided = `--types ${JSON.stringify(columns.types)}${options.decimalComma === true ? ' --decimal-comma' : ''}`;
   return {
-    source: tableSource(preview.input, table, (row) => columns.recordOf(row)),
+    source: tableSource(preview.input, table, (row, isQuoted) => columns.recordOf(row, isQuoted)),
     decided,
     guessedTypes: columns.guessedTypes,
   };

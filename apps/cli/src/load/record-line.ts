@@ -3,6 +3,7 @@ import type { StoredEntry } from '../stored-entry.ts';
 import { bytesFromText, describeEncoding, type TextEncoding } from '../text-encoding.ts';
 import { unescapeTsvField } from '../tsv-field.ts';
 import { documentExpiryField, expiryField, expiryOf } from './expiry-field.ts';
+import { mongoKeyField, withoutExtendedJson } from './extended-json.ts';
 import { keyOf, type Members, membersOf, objectText } from './json-members.ts';
 
 /** The formats that `load` reads line by line. */
@@ -43,6 +44,8 @@ export type RecordLine =
       readonly type: 'record';
       /** Whether the record has a form that no command writes, so that its value may not be meant as the stored bytes. */
       readonly isForeign?: boolean;
+      /** Whether the value is a document of MongoDB, whose marks the collection's kind of values has to replace. */
+      readonly isExtendedJson?: boolean;
     })
   | { readonly type: 'blank' }
   | { readonly type: 'malformed'; readonly reason: string };
@@ -126,22 +129,24 @@ export function parseJsonRecord(json: Uint8Array, shape: RecordShape): RecordLin
 /** For a file such as `{"items":[…]}`, as many web services answer. */
 export const wrappedArrayHint = 'If the documents are in an array inside this object, load that array alone';
 
+const isKeyMark = /^\{"\$(?:oid":"\w+"|number(?:Int|Long)":"-?(?:0|[1-9]\d*)"|binary":\{[^{}]*\})\}$/;
+
 /** A whole document under the key that one of its fields has. */
-export function documentRecord(members: Members, keyName: string): RecordLine {
-  const field = members.get(keyName);
+export function documentRecord(members: Members, keyName: string, field = members.get(keyName)): RecordLine {
   const name = JSON.stringify(keyName);
   if (field === undefined) {
     const fields = JSON.stringify([...members.keys()]).slice(0, 200);
     const hint = [...members.values()].some((value) => /^\[\s*\{/.test(value)) ? `. ${wrappedArrayHint}` : '';
     return malformed(`the key ${name} is missing; the record has ${fields}${hint}`);
   }
-  const key = keyOf(field);
+  const isExtendedJson = members.has(mongoKeyField);
+  const key = keyOf(isExtendedJson && isKeyMark.test(field) ? withoutExtendedJson(field, 'json') : field);
   if (key === undefined)
     return malformed(`the key ${name} must be a string or a whole number, got ${field.slice(0, 40)}`);
   const expiry = members.get(documentExpiryField);
-  if (expiry === undefined) return fromTexts(key, objectText(members), 'utf8');
-  const own = new Map([...members].filter(([name]) => name !== documentExpiryField));
-  return expiring(fromTexts(key, objectText(own), 'utf8'), JSON.parse(expiry), documentExpiryField);
+  const own = expiry === undefined ? members : new Map([...members].filter(([name]) => name !== documentExpiryField));
+  const record = expiring(fromTexts(key, objectText(own), 'utf8'), JSON.parse(expiry ?? 'null'), documentExpiryField);
+  return isExtendedJson && record.type === 'record' ? { ...record, isExtendedJson } : record;
 }
 
 function fromFields(fields: Readonly<Record<string, unknown>>, shape: RecordShape, source: string): RecordLine {
@@ -221,8 +226,9 @@ function parseTsv(line: Uint8Array, { backslashes, encoding, quotes }: RecordSha
   return { type: 'record', key: keyBytes, value: valueBytes };
 }
 
-const backslashDoubt =
-  'a backslash may be part of the text, as in a spreadsheet, or begin an escape such as \\t, as scan writes it; --backslashes keep or --backslashes escapes tells which';
+/** Why a backslash is refused where nothing tells what it means. */
+export const backslashDoubt =
+  'a backslash may be part of the text, as in a spreadsheet, or begin an escape such as \\t, as scan and psql write it; --backslashes keep or --backslashes escapes tells which';
 
 const doubt =
   'a field stands in quotes, as a spreadsheet writes one with a comma, and as text that has quotes; --quotes remove or --quotes keep tells which';

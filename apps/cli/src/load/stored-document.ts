@@ -3,6 +3,7 @@ import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import type { StoredEntry } from '../stored-entry.ts';
 import { documentExpiryField } from './expiry-field.ts';
+import { hasExtendedJson, mongoKeyField } from './extended-json.ts';
 import { keyOf, type Members, membersOf } from './json-members.ts';
 
 /**
@@ -22,6 +23,8 @@ export function storedDocument(pair: StoredEntry, keyName: string): Members {
   if (members === undefined) throw refusal(`the value of ${keyJson} is no JSON object`);
   if (members.has(documentExpiryField) || keyName === documentExpiryField)
     throw refusal(`${keyJson} has a field "${documentExpiryField}", which load would take for its expiry`);
+  if ((members.has(mongoKeyField) || keyName === mongoKeyField) && members.values().some(hasExtendedJson))
+    throw refusal(`${keyJson} has a field such as "$oid", which load would take for a mark of MongoDB`);
   const { expiresAt } = pair;
   const fields =
     expiresAt === undefined ? members : new Map([...members, [documentExpiryField, JSON.stringify(expiresAt)]]);

@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import { type CsvError, parse } from 'csv-parse';
+import { parse as parseText } from 'csv-parse/sync';
 import { unguarded } from './column-type.ts';
 import type { InputRecord } from './input-record.ts';
 import {
@@ -13,8 +14,8 @@ import {
 } from './record-line.ts';
 import { furtherColumnOf, type TableShape } from './table-shape.ts';
 
-/** Makes the record of a row that has the table's width. */
-export type RowReader = (row: readonly string[]) => RecordLine;
+/** Makes the record of a row that has the table's width. `isQuoted` tells whether an empty cell is written as `""`. */
+export type RowReader = (row: readonly string[], isQuoted: (column: number) => boolean) => RecordLine;
 
 /** Why a cell with the replacement character is refused. */
 export const notUtf8 =
@@ -25,6 +26,7 @@ export const guardedEncoding = 'guarded';
 
 interface Row {
   readonly record: readonly string[];
+  readonly raw: string;
   readonly info: { readonly lines: number; readonly bytes: number };
 }
 
@@ -36,26 +38,38 @@ export async function* readTable(
   maxRecordBytes: number,
 ): AsyncGenerator<InputRecord> {
   const broken: CsvError[] = [];
-  const parser = parse({
+  const layout = {
     delimiter: table.separator,
     record_delimiter: ['\r\n', '\n', '\r'],
     quote: table.keepsQuotes !== true,
     relax_column_count: true,
     ltrim: table.isSpaced,
     skip_empty_lines: true,
+    bom: true,
+  };
+  const parser = parse({
+    ...layout,
     // Reported in their place among the others.
     skip_records_with_error: true,
     on_skip: (error) => void (error !== undefined && broken.push(error)),
     max_record_size: maxRecordBytes,
     info: true,
+    raw: true,
   });
   const source = Readable.from(chunks);
   source.on('error', (error) => parser.destroy(error));
   let offset = 0;
-  for await (const { record, info } of source.pipe(parser) as AsyncIterable<Row>) {
+  for await (const { record, info, raw } of source.pipe(parser) as AsyncIterable<Row>) {
     while (broken[0] !== undefined && lineOf(broken[0]) <= info.lines) yield complaint(broken.shift()!, offset, table);
     offset = info.bytes;
-    const content = info.lines <= table.linesBefore ? ({ type: 'blank' } as const) : rowContent(record, table, readRow);
+    // Only `cast` is told of quotes, and it is too slow for every row.
+    let quoted: readonly unknown[] | undefined;
+    const isQuoted = (column: number): boolean => {
+      quoted ??= raw.includes('""') ? parseText(raw, { ...layout, cast: (_, { quoting }) => quoting })[0] : [];
+      return quoted?.[column] === true;
+    };
+    const isAbove = info.lines <= table.linesBefore;
+    const content = isAbove ? ({ type: 'blank' } as const) : rowContent(record, table, (row) => readRow(row, isQuoted));
     yield { number: info.lines, endOffset: offset, content };
   }
   for (const error of broken) yield complaint(error, offset, table);
@@ -76,7 +90,11 @@ function lineOf(error: CsvError): number {
   return Number(error['lines'] ?? 0);
 }
 
-function rowContent(cells: readonly string[], table: TableShape, readRow: RowReader): RecordLine {
+function rowContent(
+  cells: readonly string[],
+  table: TableShape,
+  readRow: (row: readonly string[]) => RecordLine,
+): RecordLine {
   const [first = ''] = cells;
   const isMarked = first.startsWith('\ufeff');
   const row = isMarked ? [first.slice(1), ...cells.slice(1)] : cells;

@@ -3,6 +3,7 @@ import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { typedName } from './column-type.ts';
 import { expiryField } from './expiry-field.ts';
+import { columnOfField } from './nested-columns.ts';
 
 /** How a table of values separated by a character is laid out. */
 export interface TableShape {
@@ -148,7 +149,8 @@ function namedShape(rows: readonly SampleRow[], separator: string, options: Tabl
 /** The column of a field, whose heading may name a type. Names that differ only in case are different fields. */
 function fieldColumn(cells: readonly string[], field: string): number {
   const names = cells.map((cell) => typedName(withoutQuotes(cell)).name);
-  return names.includes(field) ? names.indexOf(field) : names.map(plainName).indexOf(plainName(field));
+  const exact = [columnOfField(field), field].find((name) => names.includes(name));
+  return exact === undefined ? names.map(plainName).indexOf(plainName(field)) : names.indexOf(exact);
 }
 
 /** The shape of a table that begins with its first record. */
