@@ -251,7 +251,7 @@ function addLoad(program: Command, run: Run): void {
       ]),
     )
     .addOption(
-      new Option('--backslashes <what>', 'whether TSV without a heading has escapes, as scan writes them').choices([
+      new Option('--backslashes <what>', 'whether TSV has escapes, as scan and psql write them').choices([
         'keep',
         'escapes',
       ]),
