@@ -74,7 +74,8 @@ function awaitThread({ pid }: ProcessUnderTest, ...loaded: readonly RegExp[]): P
 
 /** The libraries that a file holds, once for each copy. */
 function librariesIn(file: string): string[] {
-  const text = readFileSync(file, 'utf8');
+  // Bundles break long lines, also inside strings.
+  const text = readFileSync(file, 'utf8').replaceAll(/\\?\n/g, '');
   return Object.entries(signatures).flatMap(([name, signature]) =>
     Array.from(text.matchAll(new RegExp(signature, 'g')), () => name),
   );
