@@ -70,7 +70,7 @@ export type {
 export { type IndexCopy, indexCopiesIn, indexNamesIn } from './indexes/index-copy.ts';
 export { indexAsJson, indexText } from './indexes/index-definition.ts';
 export { IndexMaintainer } from './indexes/index-maintainer.ts';
-export { indexFieldsOf } from './indexes/index-row.ts';
+export { rebuildIndexes } from './indexes/rebuild-sweep.ts';
 export { removeRetiredRows } from './indexes/retired-rows.ts';
 export { nextStepOf, SchemaChangeRunner } from './indexes/schema-change.ts';
 export { migrate } from './migration/migration.ts';

@@ -318,7 +318,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     checkOptions('clear', options, callOptions);
     const { signal, timeoutMs } = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const limits = { signal, timeoutMs };
-    const stored = this.#shape.storedRange(range);
+    const stored = this.#shape.storedRange(range, false, true);
     const where = clearSelectorOf(this.#shape, range);
     return admit(this.#deps, limits, weightOfRange(undefined), async () => {
       const clearing = await Clearing.begin(this.#deps, where, limits);

@@ -74,6 +74,7 @@ export class LocalUpkeep {
     return [
       (signal) => this.#sweep(signal),
       (signal) => this.#awaitCollection(signal),
+      (signal) => this.#rebuildIndexes(signal),
       (signal) => this.#tendArchive(isOpening, signal),
       async (signal) => this.#parts.node.store.catchUp?.(signal, () => this.#archiveLogs(signal)),
     ];
@@ -91,6 +92,18 @@ export class LocalUpkeep {
     }
   }
 
+  /** The note spares later runs the look at all collections. */
+  async #rebuildIndexes(signal: AbortSignal): Promise<void> {
+    if (this.#notes?.get('hasRebuiltIndexes') === true) return;
+    if (await this.#ownClient().finishRebuilds(signal)) this.#notes?.set('hasRebuiltIndexes', true);
+  }
+
+  #ownClient(): TransactionClient<unknown> {
+    const { localStore, node, runtime } = this.#parts;
+    this.#client ??= createTransactionClient({ schedulerClient: node.schedulerClient, localStore, runtime });
+    return this.#client;
+  }
+
   async #awaitCollection(signal: AbortSignal): Promise<void> {
     const { node, runtime } = this.#parts;
     // A database that has only raw keys has never begun a collection, and needs none.
@@ -105,7 +118,7 @@ export class LocalUpkeep {
     signal?: AbortSignal,
     spreadMs?: number,
   ): ReturnType<TransactionClient<unknown>['collect']> {
-    const { archive, localStore, node, runtime, transactions } = this.#parts;
+    const { archive, node, transactions } = this.#parts;
     const notes = this.#notes;
     // The safe point moves first, and would tell the next process that nothing is due.
     notes?.set('collectsFrom', notes.get('collectsFrom') ?? '');
@@ -118,11 +131,13 @@ export class LocalUpkeep {
       this.#idleStretches = logBytes === before ? this.#idleStretches + 1 : 0;
       notes?.set('collectsFrom', textOf(key));
     };
-    this.#client ??= createTransactionClient({ schedulerClient: node.schedulerClient, localStore, runtime });
+    const client = this.#ownClient();
+    // The collection may begin a rebuild.
+    notes?.set('hasRebuiltIndexes', undefined);
     this.#isCollecting = true;
     transactions.useBookmark(notes && { from: keyOf(notes.get('collectsFrom')), reached });
     try {
-      return await this.#client.collect(lifetimeMs, signal, spreadMs);
+      return await client.collect(lifetimeMs, signal, spreadMs);
     } finally {
       // After a failure too, or a damaged key would keep the collection from all keys before it.
       if (!this.#isClosed) notes?.set('collectsFrom', undefined);

@@ -13,10 +13,7 @@ import { sealRecord } from './sealed-record.ts';
  */
 export const databaseFormatVersion = 2;
 
-/**
- * The same layout, in a kv database that has had an index with a kind. Release 0.4 would write entries without their rows, and refuses
- * this number. A cluster's scheduler keeps that release out, but a sole node or a database from `open` would take its scheduler back too.
- */
+/** The same layout. Releases 0.5 to 0.8 gave this number to a kv database with an index that release 0.4 cannot keep. */
 const indexKindsVersion = 3;
 
 /**
@@ -52,13 +49,6 @@ export async function checkDatabaseMark(engine: Engine, name: string, mayBeNew: 
     `the database has format ${version}; this version reads formats up to ${indexKindsVersion}`,
     engine.path,
   );
-}
-
-/** Marks a kv database, durably, as one that may hold an index with a kind. */
-export async function markIndexKinds(engine: Engine): Promise<void> {
-  const batch = engine.batch();
-  batch.put(databaseMarkKey, Buffer.from(`kv ${indexKindsVersion}`));
-  await engine.write(batch, { sync: true });
 }
 
 /** Whether a database holds nothing but its mark. */

@@ -7,7 +7,6 @@ export {
   checkDatabaseMark,
   databaseFormatVersion,
   isBlank,
-  markIndexKinds,
   restoreDatabaseMark,
 } from './database-mark.ts';
 export { isDirectoryLocked, lockDirectory, type Unlock } from './directory-lock.ts';

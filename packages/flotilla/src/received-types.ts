@@ -14,7 +14,7 @@ export type { ManualTransaction, Snapshot, Transaction } from './transaction-typ
 /** See `Database.Index`. */
 export type Index<Value, Key, Declaration> = [Declaration] extends [undefined]
   ? transactions.Index<Value, Key>
-  : DeclaredIndex<Value, Key, FieldsOf<Value, Declaration>>;
+  : DeclaredIndex<Value, Key, FieldsOf<Value, Key, Declaration>>;
 
 /** See `Database.TransactionCollection`. */
 export type TransactionCollection<Value, Key, Input, Declared> = DeclaredView<

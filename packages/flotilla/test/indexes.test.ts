@@ -35,7 +35,7 @@ async function crew(name: string): Promise<Collection<User>> {
   return users;
 }
 
-test('looks up by fields, in the order of tuples, and leaves out values that lack one', async () => {
+test('looks up by fields, in the order of tuples, and leaves out values that lack the first', async () => {
   const users = await crew('lookups');
   const [email, byTeam] = [users.by('email'), users.by('byTeam')];
   expect(await email.getEntry('ada@x')).toEqual(await users.getEntry('ada'));
@@ -43,7 +43,7 @@ test('looks up by fields, in the order of tuples, and leaves out values that lac
   expect((await byTeam.getEntry(['red', 10]))?.key).toBe('ada');
   expect([await email.count(), await byTeam.count('red'), await byTeam.count({ prefix: 'red' })]).toEqual([3, 3, 4]);
   for (const [range, keys] of [
-    [{}, ['bob', 'ada', 'cy', 'dan']],
+    [{}, ['eve', 'bob', 'ada', 'cy', 'dan']],
     [{ prefix: ['red'], reverse: true, limit: 2 }, ['cy', 'ada']],
     [{ start: ['red', 10], end: 'redwood' }, ['ada', 'cy']],
     [{ after: ['red', 10] }, ['dan']],
@@ -69,7 +69,7 @@ test('a field that is undefined selects nothing by mistake', async () => {
       message: expect.stringMatching(/undefined/),
     });
   }
-  expect(await keysOf(byTeam.scan())).toHaveLength(4);
+  expect(await keysOf(byTeam.scan())).toHaveLength(5);
 });
 
 test('a unique index refuses every kind of write, and lets two entries swap', async () => {
@@ -131,7 +131,7 @@ test('a transaction sees its own writes, and a snapshot sees none that came late
     tx.in(users).put('al', { email: 'ada@x', team: 'red', profile: { joined: 9.5 } });
     tx.in(users).put('zed', { team: 'z', profile: { joined: 0 } });
     expect((await tx.in(users).by('email').getEntry('ada@x'))?.key).toBe('al');
-    expect(await keysOf(tx.in(users).by('byTeam').scan())).toEqual(['bob', 'al', 'cy', 'dan', 'zed']);
+    expect(await keysOf(tx.in(users).by('byTeam').scan())).toEqual(['eve', 'bob', 'al', 'cy', 'dan', 'zed']);
     expect(await keysOf(tx.in(users).by('byTeam').scan({ reverse: true, limit: 2 }))).toEqual(['zed', 'dan']);
     expect(await tx.in(users).by('byTeam').count('red')).toBe(3);
   });

@@ -13,10 +13,11 @@ import {
 import {
   type Condition,
   clearingRule,
+  currentWriterFlag,
   type Decision,
   decodeCondition,
   holdsKey,
-  type IndexRows,
+  IndexRows,
   indexedEntry,
   matcherOf,
   RowWorkError,
@@ -107,7 +108,7 @@ async function ownIndexes(
 ): Promise<OwnIndexes> {
   const collection = collectionOfEntry(request.startKey) ?? '';
   const prefix = keyText(collectionPrefix(collection));
-  const regionError = await schemas.raise(contextOf(request), prefix, schemaVersion);
+  const regionError = await schemas.raise(contextOf(request), prefix, schemaVersion % currentWriterFlag);
   if (regionError !== undefined) return { regionError };
   const view = steps.storage.view(contextOf(request));
   if (view.type === 'refused') return { regionError: view.error };
@@ -117,13 +118,16 @@ async function ownIndexes(
 
 /** A row may have outlasted its entry's expiry, and so name a later entry with other fields. An entry that has changed may still be in the range. */
 function namedRule(
-  { named, version }: Request,
+  { indexGeneration = 0n, named, version }: Request,
   indexes: readonly IndexRows[],
   condition: Condition | undefined,
   steps: RegionSteps,
 ): (key: Uint8Array) => Rule {
   const { rowsEnd, rowsStart } = named as kvrpcpb.IndexedKeys;
-  const rows = indexes.find(({ prefix }) => compareKeys(rowsStart.subarray(0, prefix.length), prefix) === 0);
+  const index = indexes.find(({ prefix }) => compareKeys(rowsStart.subarray(0, prefix.length), prefix) === 0);
+  // The ranges of release 0.8 reach the rows of null fields, whose entries that release does not take for indexed.
+  const isFormer = index?.isCurrent === true && indexGeneration < currentWriterFlag;
+  const rows = isFormer ? new IndexRows(index.collection, index.index, false) : index;
   const matches = condition && valueMatcherOf(condition);
   const isWithin = ({ key }: { readonly key: Uint8Array }) =>
     compareKeys(key, rowsStart) >= 0 && compareKeys(key, rowsEnd) < 0;

@@ -20,8 +20,18 @@ export interface IndexCheck {
   indexRefusal(name: string, schemaVersion: bigint, view: RegionView, scope: RequestScope): errorpb.Error | undefined;
   /** See `RequestScope.indexesOf`. */
   indexesOf(name: string, view: RegionView): readonly IndexRows[] | undefined;
+  /** See `RequestScope.prewriteRefusal`. */
+  prewriteRefusal(
+    records: KeyRecords,
+    value: Uint8Array | undefined,
+    schemaVersion: bigint,
+    view: RegionView,
+    scope: RequestScope,
+  ): errorpb.Error | undefined;
+  /** See `RequestScope.forgetIndexes`. */
+  forgetIndexes(name: string, view: RegionView): void;
   /** See `RequestScope.catalogRefusal`. */
-  catalogRefusal(records: KeyRecords, value: Uint8Array, scope: RequestScope): errorpb.Error | undefined;
+  catalogRefusal(records: KeyRecords, value: Uint8Array): errorpb.Error | undefined;
 }
 
 /** What the requests of one store share. */
@@ -123,6 +133,20 @@ export class RequestScope implements Histories {
     return this.#shared.hooks.indexRefusal(name, schemaVersion, this.#view, this);
   }
 
+  /** As `indexRefusal`, for the prewrite of a value or a deletion. It also refuses a client that would give the entry wrong rows. */
+  prewriteRefusal(
+    records: KeyRecords,
+    value: Uint8Array | undefined,
+    schemaVersion: bigint,
+  ): errorpb.Error | undefined {
+    return this.#shared.hooks.prewriteRefusal(records, value, schemaVersion, this.#view, this);
+  }
+
+  /** Has the leader read the indexes of an entry's collection again. */
+  forgetIndexes(name: string): void {
+    this.#shared.hooks.forgetIndexes(name, this.#view);
+  }
+
   /** The indexes of an entry for which `indexRefusal` has just let a write pass; `undefined` if the leader does not know them. */
   indexesOf(name: string): readonly IndexRows[] | undefined {
     return this.#shared.hooks.indexesOf(name, this.#view);
@@ -130,7 +154,7 @@ export class RequestScope implements Histories {
 
   /** The refusal of a value for a key, if the key is a catalog of indexes and the value would spoil them. */
   catalogRefusal(records: KeyRecords, value: Uint8Array): errorpb.Error | undefined {
-    return this.#shared.hooks.catalogRefusal(records, value, this);
+    return this.#shared.hooks.catalogRefusal(records, value);
   }
 
   knownWrite(known: KnownKey): Uint8Array | undefined {

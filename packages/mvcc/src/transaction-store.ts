@@ -130,7 +130,10 @@ export class TransactionStore {
     const hooks: StoreHooks = {
       indexRefusal: (name, schemaVersion, view, scope) => schemas.refusalOf(name, schemaVersion, view, scope),
       indexesOf: (name, view) => schemas.indexesOf(name, view),
-      catalogRefusal: (records, value, scope) => schemas.catalogRefusal(records, value, scope),
+      prewriteRefusal: (records, value, version, view, scope) =>
+        schemas.prewriteRefusal(records, value, version, view, scope),
+      forgetIndexes: (name, view) => schemas.forgetIndexes(name, view),
+      catalogRefusal: (records, value) => schemas.catalogRefusal(records, value),
       onExpiry: (regionId, name, atMs) => sweepers.of(regionId)?.add(name, atMs),
       expire: (context, keys) => writer.expire(context, keys),
       onDeleted: (context, names) => this.#backgroundScans.note(context, names),

@@ -23,6 +23,8 @@ function createRegion() {
     latches,
     hooks: {
       indexRefusal: () => expect.unreachable('a read checks no index'),
+      prewriteRefusal: () => expect.unreachable('a read checks no index'),
+      forgetIndexes: () => expect.unreachable('a read checks no index'),
       catalogRefusal: () => expect.unreachable('a read checks no catalog'),
       indexesOf: () => expect.unreachable('a read checks no catalog'),
     },

@@ -70,7 +70,6 @@ export {
   type IndexValue,
   indexAsJson,
   indexCopiesIn,
-  indexFieldsOf,
   indexText,
   type KeyRange,
   keyKindOf,

@@ -19,6 +19,7 @@ import {
   type MigrationSteps,
   migrate,
   RoutedCollection,
+  rebuildIndexes,
   refuseInClosures,
   removeRetiredRows,
   type Snapshot,
@@ -82,8 +83,10 @@ export interface TransactionClient<Data> extends MigrationCalls {
   collections(options?: CollectionCallOptions): Promise<string[]>;
   /** The names of the collections that have or had an index, whether or not they hold keys. */
   indexedCollections(options?: CollectionCallOptions): Promise<string[]>;
+  /** Rebuilds the indexes of earlier releases at once, which nodes do in the background. Resolves with whether no work is left. */
+  finishRebuilds(signal?: AbortSignal): Promise<boolean>;
   /**
-   * Forgets versions that are older than `lifetimeMs`, unless a live transaction may read them. Storage nodes do so by themselves.
+   * Forgets versions that are older than `lifetimeMs`, unless a live transaction may read them. Storage nodes do so by themselves. It also begins the rebuilds of indexes that are due.
    * The call waits up to an hour for each region; `signal` ends it earlier. With `spreadMs` the stores spread the work over that time, and may go on after the call.
    */
   collect(lifetimeMs: number, signal?: AbortSignal, spreadMs?: number): Promise<GarbageCollectionResult>;
@@ -225,7 +228,11 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
     return this.#transactions.admittedSnapshot(options ?? {});
   }
 
-  collect(lifetimeMs: number, signal?: AbortSignal, spreadMs?: number): Promise<GarbageCollectionResult> {
+  async finishRebuilds(signal?: AbortSignal): Promise<boolean> {
+    return (await rebuildIndexes(this.#entries, { finishes: true, signal })) === 'done';
+  }
+
+  async collect(lifetimeMs: number, signal?: AbortSignal, spreadMs?: number): Promise<GarbageCollectionResult> {
     const { deps } = this.#transactions;
     const onFailure = (collection: string, error: unknown): void =>
       deps.runtime.logger.warn('the rows of a dropped index could not be removed; trying again later', {
@@ -233,11 +240,13 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
         error,
       });
     const removeRows = (safePoint: bigint) => removeRetiredRows(this.#entries, safePoint, signal, onFailure);
-    return collectVersions(deps, this.#schedulerClient, lifetimeMs, signal, spreadMs, removeRows).catch(
-      (error: unknown) => {
-        throw toTransactionError(error);
-      },
-    );
+    try {
+      const result = await collectVersions(deps, this.#schedulerClient, lifetimeMs, signal, spreadMs, removeRows);
+      await rebuildIndexes(this.#entries, { signal });
+      return result;
+    } catch (error) {
+      throw toTransactionError(error);
+    }
   }
 
   async close(options?: CloseOptions): Promise<void> {

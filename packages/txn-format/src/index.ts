@@ -34,27 +34,33 @@ export {
   withContent,
   withFixedExpiry,
 } from './entry-value.ts';
+export { bytesOfKind, decodeField, type RowField, type TimeKind, TimePlace, unordered } from './indexes/field-bytes.ts';
 export { conditionOf, fieldOfCondition } from './indexes/field-condition.ts';
+export { currentWriterFlag, FormerWriters } from './indexes/former-writers.ts';
 export {
   type Backfill,
   type BuildFailure,
+  catalogFormatOf,
   catalogLimits,
   collectionOfSchemaChange,
+  currentIdOf,
   decodeCatalog,
   decodeSchemaChange,
   encodeCatalog,
   encodeSchemaChange,
-  hasCatalogFormat,
-  hasIndexKinds,
+  hasCurrentRows,
+  hidesIndexes,
   type IndexCatalog,
   indexMismatch,
+  isRebuild,
   maxCollectionNameLength,
   mismatchField,
+  needsCurrentRows,
   type SchemaChange,
   type StoredIndex,
   standInVersion,
 } from './indexes/index-catalog.ts';
-export { decodedContent, type IndexPart, isIndexPart, type RowField, valueAt } from './indexes/index-field.ts';
+export { decodedContent, valueAt } from './indexes/index-field.ts';
 export { type FieldCondition, type FieldKind, type IndexKind, plainField } from './indexes/index-kind.ts';
 export {
   type IndexedEntry,
@@ -68,6 +74,7 @@ export {
 export { addChangedRows, type ChangedRows, type RowChange } from './indexes/row-changes.ts';
 export { type RowRange, RowSelection } from './indexes/row-selection.ts';
 export { targetsOfRows } from './indexes/row-targets.ts';
+export { isDisplacedTime, type RowTraits, unnotedTraitsOf } from './indexes/row-traits.ts';
 export {
   clusterKeyOf,
   compareAsClusterKey,

@@ -9,9 +9,10 @@ import {
   splitEntryKey,
 } from '@flotilla/region';
 import { utf8TextOf } from '@flotilla/runtime';
-import { type IndexPart, leadingFieldsOf } from './indexes/index-field.ts';
+import { leadingFieldsOf } from './indexes/field-bytes.ts';
 import { userKeyOf } from './key-encoding.ts';
 import { tuplePartsOf, tuplePartText } from './tuple-part.ts';
+import type { Comparable } from './values/kind.ts';
 
 /** Control and format characters, and those for private use or without a meaning. */
 const unreadable = /[\p{Cc}\p{Cf}\p{Co}\p{Cn}]/gu;
@@ -106,18 +107,18 @@ export function withShownKeys(sentence: string, labelOf: (key: Uint8Array) => st
 }
 
 /** None for a catalog and for a rewrite's progress, which lies under the id 0. */
-function fieldsOfRow(key: Uint8Array, collection: string): IndexPart[] {
+function fieldsOfRow(key: Uint8Array, collection: string): Comparable[] {
   const prefix = indexRowsPrefix(collection);
   const start = prefix.length + indexIdBytes;
   const isRow = hasPrefix(key, prefix) && key.subarray(prefix.length, start).some((byte) => byte !== 0);
   return isRow ? leadingFieldsOf(key.subarray(start, start + 4 * maxDescribedLength)) : [];
 }
 
-function textOfPart(part: IndexPart): string {
+function textOfPart(part: Comparable): string {
   if (types.isDate(part)) return String(part.toJSON());
   if (typeof part === 'string') return JSON.stringify(part).replace(unreadable, escapedInJson);
   if (typeof part === 'bigint') return `${part}n`;
-  return typeof part === 'object' ? hexOf(part) : String(part);
+  return types.isUint8Array(part) ? hexOf(part) : String(part);
 }
 
 function escapedInJson(character: string): string {

@@ -7,7 +7,12 @@ import { describedKey, shownRowKey } from '../src/shown-key.ts';
 
 test('a field with half of a surrogate pair has the key that 0.4 gave it, and a spare key behind that', () => {
   const rows = new IndexRows('users', { id: '1', name: 'a', on: ['a'], unique: true, keys: 'text', isReady: true });
-  const [row] = rows.rowsOf({ key: collectionPrefix('users'), value: { a: '\ud800' }, expiresAtMs: undefined });
+  const [row] = rows.rowsOf({
+    key: collectionPrefix('users'),
+    value: { a: '\ud800' },
+    isJson: false,
+    expiresAtMs: undefined,
+  });
   const places = rows.placesOf(row!).map((key) => Buffer.from(key.subarray(rows.prefix.length)).toString('hex'));
   expect(places).toEqual(['02efbfbd00', '02efbfbd000000d8']);
 });
@@ -23,7 +28,7 @@ test('the bytes of index rows 3 stay as they are', () => {
   const key = Buffer.concat([collectionPrefix('users'), Buffer.from('k')]);
   const keysOf = (value: object) =>
     rows
-      .rowsOf({ key, value, expiresAtMs: undefined })
+      .rowsOf({ key, value, isJson: false, expiresAtMs: undefined })
       .map((row) => Buffer.from(row.key).toString('hex', rows.prefix.length));
   const value = { a: ['\u00c9', null, '\ud800', 'E\u0301', {}], b: 'a', at: new Date(1), size: 2n, id: Buffer.of(1) };
   expect(keysOf(value)).toEqual(['0265cc8100fc9effff006b', '00fc9effff006b', '02eda08000fc9effff006b']);
@@ -37,7 +42,7 @@ test('a row is shown by its fields, whatever their types and their order, but no
   for (const [descending, unique] of [false, true].flatMap((one) => [[one, false] as const, [one, true] as const])) {
     const kind = { fields: on.map(() => ({ ...plainField, descending })), where: [] };
     const rows = new IndexRows('bookings', { id: '1', name: 'a', on, unique, keys: 'text', isReady: true, kind });
-    const [row] = rows.rowsOf({ key, value, expiresAtMs: undefined });
+    const [row] = rows.rowsOf({ key, value, isJson: false, expiresAtMs: undefined });
     expect(describedKey(row!.key)).toBe('an index of the collection "bookings"');
     expect(shownRowKey(row!.key, 'bookings')).toBe(
       '["r\\u0000\\u001b", 1970-01-02T00:00:00.000Z, -2.5, 0x00ff, -7n, true]',

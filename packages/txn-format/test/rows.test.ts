@@ -2,21 +2,21 @@ import { collectionPrefix } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { storedValue } from '../src/entry-value.ts';
-import type { RowField } from '../src/indexes/index-field.ts';
 import { Calendar } from '../src/rows/calendar.ts';
 import { type Condition, decodeCondition, encodeCondition } from '../src/rows/condition.ts';
 import { matcherOf } from '../src/rows/matcher.ts';
+import type { Field } from '../src/rows/row-work.ts';
 import { Totals } from '../src/rows/totals.ts';
 import { countOnly, decodeTotalsSpec, encodeTotalsSpec, type TotalsSpec } from '../src/rows/totals-spec.ts';
 import { tupleBehind } from '../src/tuple-part.ts';
 
-const ascending: RowField[] = [
+const ascending: Field[] = [
   ...[null, Buffer.of(), Buffer.of(0), '', 'a', 'a\0', 'ab', '\ud800', '\uffff', '😀'],
   ...[-Infinity, -3n, -1.5, 0, 5e-324, 2, 3n, Infinity, false, true, new Date(-1), new Date(2)],
 ];
 const noKey = Buffer.of();
 const bytesOf = (json: unknown) => Buffer.from(JSON.stringify(json));
-const is = (path: string, ...fields: RowField[]): Condition => ({ op: 'oneOf', path, fields });
+const is = (path: string, ...fields: Field[]): Condition => ({ op: 'oneOf', path, fields });
 
 test('a stored value that is neither JSON nor structured meets no condition', () => {
   const matches = matcherOf({ op: 'not', of: is('a', 1) });

@@ -57,9 +57,15 @@ export const listIndexes: Command<InCollection> = async (context, args) => {
     freeText: ['collection', 'index', 'on'],
   });
   for (const index of indexes) {
-    const { collection, done, name, state, unique } = index;
+    const { collection, done, name, needsRebuild, state, unique } = index;
     const progress = done === undefined ? '' : `, ${grouped(done)} read`;
-    table.push(collection, name, indexText(index), unique ? 'yes' : 'no', `${state}${progress}`);
+    table.push(
+      collection,
+      name,
+      indexText(index),
+      unique ? 'yes' : 'no',
+      `${state}${progress}${needsRebuild ? ', not rebuilt yet' : ''}`,
+    );
     warn(context, index.warnings);
   }
   const json = { indexes: indexes.map(indexAsJson) };
@@ -69,9 +75,14 @@ export const listIndexes: Command<InCollection> = async (context, args) => {
 /** `index create NAME`. */
 export const createIndex: Command<OneIndex & IndexFlags> = async (context, args) => {
   const definition = indexOptionsOf(args);
+  const hasKeyPart = [definition.on].flat().some((field) => typeof field === 'object' && 'keyPart' in field);
   const index = await withClient(context, (client, limits) =>
     withProgress(context, (onProgress) =>
-      client.collection(args.in).createIndex(args.name, { ...definition, ...limits, onProgress }),
+      (hasKeyPart ? client.collection(args.in, { keys: 'tuple' }) : client.collection(args.in)).createIndex(args.name, {
+        ...definition,
+        ...limits,
+        onProgress,
+      }),
     ),
   ).catch((cause: unknown) => {
     if (!context.interrupt.aborted) throw cause;

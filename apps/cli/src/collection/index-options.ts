@@ -27,13 +27,19 @@ export function indexOptionsOf(flags: IndexFlags): IndexOptions {
   const nulls = chosenBy('--nulls', flags.nulls);
   const descending = chosenBy('--descending', flags.descending);
   const on = paths.map((path) => ({
-    path,
+    ...sourceOf(path),
     each: each.includes(path),
     ignoreCase: ignoreCase.includes(path),
     nulls: nulls.includes(path),
     descending: descending.includes(path),
   }));
   return { on, unique: flags.unique, where: conditionsIn(flags.where ?? []) };
+}
+
+/** `key:0` stands for the first part of a tuple key, as in `--group-by`. */
+function sourceOf(path: string): { readonly path: string } | { readonly keyPart: number } {
+  const [, position] = /^key:(\d+)$/.exec(path) ?? [];
+  return position === undefined ? { path } : { keyPart: Number(position) };
 }
 
 function pathsIn(text: string): string[] {

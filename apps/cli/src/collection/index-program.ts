@@ -35,7 +35,10 @@ export function addIndexCommands(program: Command, run: Run): void {
     .description('add an index unless it exists, and wait for its build')
     .argument('<name>', 'the index')
     .addOption(inOne())
-    .requiredOption('--on <paths>', 'the fields, with commas between them, such as team,profile.joined')
+    .requiredOption(
+      '--on <paths>',
+      'the fields, with commas between them, such as team,profile.joined; key:0 is a part of a tuple key',
+    )
     .option('--unique', 'refuse writes that would give two entries the same fields')
     .option('--each <path>', 'index every element of this array field')
     .option('--ignore-case <paths>', 'ignore case, and whether accents are composed, in these fields')

@@ -7,6 +7,8 @@ import {
   contentStartOf,
   expiryOf,
   hasNumberText,
+  type Kind,
+  kindOf,
   maxCollectionNameLength,
   maxContentBytes as maxValueBytes,
   numberIn,
@@ -30,7 +32,16 @@ import { outputOfRead, revisedOutput, withUntouchedParts } from '../values/value
 import { isSchema, outputOf, type SchemaResult, type ValueSchema } from '../values/value-schema.ts';
 import type { Entry } from './entry.ts';
 import type { Bound, KeyRange } from './key-range.ts';
-import { compared, equalParts, refuseDisjoint, refuseOutside, type Span, spanOfParts } from './part-bounds.ts';
+import {
+  compared,
+  equalParts,
+  refuseDisjoint,
+  refuseOutside,
+  type Span,
+  spanOfKind,
+  spanOfParts,
+  withinKind,
+} from './part-bounds.ts';
 import { formatVersion } from './version.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
@@ -252,8 +263,8 @@ export class CollectionShape<Value, Key> {
     return this.#encode(value);
   }
 
-  /** The stored keys that lie within all bounds. The start may lie behind the end. */
-  storedRange(range: KeyRange<Bound<Key>>, isReverse = false): StoredRange {
+  /** The stored keys that lie within all bounds. The start may lie behind the end. A read may go on behind the key of an earlier one, and a `clear` never does. */
+  storedRange(range: KeyRange<Bound<Key>>, isReverse = false, isClear = false): StoredRange {
     const { after, end, prefix, start } = range;
     const isTuple = this.keyKind === 'tuple';
     const equal = equalParts(range, 'part');
@@ -261,9 +272,14 @@ export class CollectionShape<Value, Key> {
     if (equal !== undefined) first = this.#spanOf('equals', isTuple ? equal : range.equals);
     else if (prefix !== undefined && isTuple) first = this.#spanOf('prefix', prefix);
     else if (prefix !== undefined) first = spanOfBeginning(this.storedKey(prefix, 'prefix'));
-    const within = compared(first ?? spanOfBeginning(this.#prefix), range, (name, part) => {
-      if (isTuple) return this.#spanOf(name, [...(equal ?? []), part]);
-      throw invalid(`unknown option ${shown(name)} for keys that are no tuples; their bounds are start, after and end`);
+    const within = compared(first ?? spanOfBeginning(this.#prefix), range, {
+      spanOf: (name, part) => {
+        if (isTuple) return this.#spanOf(name, [...(equal ?? []), part]);
+        throw invalid(
+          `unknown option ${shown(name)} for keys that are no tuples; their bounds are start, after and end`,
+        );
+      },
+      kindSpanOf: (part) => spanOfKind(first?.start ?? this.#prefix, tupleKindOf(part)),
     });
     const keyOf = (name: string, bound: Bound<Key>): Uint8Array => {
       const key = this.storedKey(bound, name);
@@ -276,11 +292,16 @@ export class CollectionShape<Value, Key> {
     if (start !== undefined) lows.push(keyOf('start', start));
     if (after !== undefined) lows.push(successorOf(keyOf('after', after)));
     if (end !== undefined) highs.push(keyOf('end', end));
-    return {
-      start: lows.sort(compareKeys).at(-1) as Uint8Array,
-      end: highs.sort(compareKeys)[0] as Uint8Array,
-      isReverse,
-    };
+    let span = { start: lows.sort(compareKeys).at(-1) as Uint8Array, end: highs.sort(compareKeys)[0] as Uint8Array };
+    // The last key of an earlier read is a place, behind which keys of every kind follow.
+    const limits = [start, isClear ? after : undefined, isReverse ? undefined : end];
+    for (const [at, bound] of (isTuple ? limits : []).entries()) {
+      const parts = (bound ?? []) as readonly unknown[];
+      if (parts.length === 0) continue;
+      const [before, last] = [this.storedKey(parts.slice(0, -1) as Key), parts.at(-1)];
+      span = withinKind(span, { isEnd: at === 2, before, last, kind: spanOfKind(before, tupleKindOf(last)) });
+    }
+    return { ...span, isReverse };
   }
 
   /** One key, or the tuples with these first parts. */
@@ -401,6 +422,11 @@ function behindPrefix(encode: (field: string, key: unknown) => Uint8Array): type
     stored.set(bytes, prefix.length);
     return stored;
   };
+}
+
+/** A key with a bigint differs from the key with the equal number, and lies elsewhere. */
+function tupleKindOf(part: unknown): Kind | 'bigint' {
+  return typeof part === 'bigint' ? 'bigint' : (kindOf(part) as Kind);
 }
 
 function spanOfBeginning(start: Uint8Array): Span {

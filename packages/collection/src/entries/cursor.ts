@@ -11,10 +11,11 @@ export function cursorOf(scope: Uint8Array, place: Uint8Array): string {
   return Buffer.concat([hash.digest().subarray(0, checksumBytes), place]).toString('base64url');
 }
 
-/** The inverse of `cursorOf`. @throws {TransactionError} with code `invalidArgument`. */
-export function placeIn(scope: Uint8Array, cursor: string, maxBytes: number): Buffer {
+/** The inverse of `cursorOf`, also for a cursor of the `former` scope. @throws {TransactionError} with code `invalidArgument`. */
+export function placeIn(scope: Uint8Array, cursor: string, maxBytes: number, former?: Uint8Array): Buffer {
   const place = Buffer.from(cursor.slice(0, 2 * (checksumBytes + maxBytes)), 'base64url').subarray(checksumBytes);
-  if (place.length > maxBytes || cursorOf(scope, place) !== cursor) throw damagedCursor(cursor);
+  const fits = (one: Uint8Array | undefined) => one !== undefined && cursorOf(one, place) === cursor;
+  if (place.length > maxBytes || !(fits(scope) || fits(former))) throw damagedCursor(cursor);
   return place;
 }
 

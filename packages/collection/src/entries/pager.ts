@@ -70,14 +70,14 @@ export class Pager<Value, Key> {
   }
 
   /**
-   * The part of a range that lies beyond the cursor. All keys of the range begin with `prefix`.
+   * The part of a range that lies beyond the cursor. All keys of the range begin with `prefix`, which has taken the place of `former`.
    *
    * @throws {TransactionError} with code `invalidArgument` for a cursor that no page with this prefix has given.
    */
-  rest(prefix: Uint8Array, range: StoredRange): StoredRange {
+  rest(prefix: Uint8Array, range: StoredRange, former?: Uint8Array): StoredRange {
     this.#prefix = prefix;
     if (this.#cursor === '') return range;
-    const place = Buffer.concat([prefix, placeIn(prefix, this.#cursor, maxPlaceBytes - prefix.length)]);
+    const place = Buffer.concat([prefix, placeIn(prefix, this.#cursor, maxPlaceBytes - prefix.length, former)]);
     if (this.#isReverse) return compareKeys(place, range.end) < 0 ? { ...range, end: place } : range;
     return compareKeys(place, range.start) > 0 ? { ...range, start: place } : range;
   }

@@ -2,7 +2,14 @@
 // in one region and in a narrow range, so that it takes one command and mostly one read.
 import { collectionPrefix, keyOfText, keyText } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
-import { type Backfill, type IndexRows, indexedEntry, type StoredPair } from '@flotilla/txn-format';
+import {
+  type Backfill,
+  type IndexRows,
+  indexedEntry,
+  type RowTraits,
+  type StoredPair,
+  unnotedTraitsOf,
+} from '@flotilla/txn-format';
 import type { Finding } from './backfill.ts';
 import type { ConfinedSnapshot } from './confined-collection.ts';
 
@@ -61,7 +68,7 @@ export async function fillRun(
     for (const { value } of left) run.leave(rows.entryKeyOf(value));
     if (!(await goesOn())) isWhole = false;
   });
-  return isWhole ? { next, left: [...run.left].sort().map(keyOfText) } : undefined;
+  return isWhole ? { next, traits: run.traits, left: [...run.left].sort().map(keyOfText) } : undefined;
 }
 
 /** The rows of a run's entries. */
@@ -70,6 +77,7 @@ class Run {
   readonly left = new Set<string>();
   entries = 0;
   bytes = 0;
+  traits: RowTraits | undefined;
   readonly #rows: IndexRows;
   readonly #sorted: RowText[][] = [];
   #unsorted: RowText[] = [];
@@ -83,6 +91,8 @@ class Run {
     const entry = indexedEntry(pair);
     const own = rows.rowsOf(entry);
     const isRefused = rows.flawOf(own) !== undefined || rows.arrayFieldsOf(entry).length > 0;
+    const traits = unnotedTraitsOf(rows, own);
+    if (traits !== undefined) this.traits = { ...this.traits, ...traits };
     this.entries += 1;
     // A row with a variant may belong at its spare key.
     if (isRefused || (rows.index.unique && own.some(({ variant }) => variant !== ''))) {

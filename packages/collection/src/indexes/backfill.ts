@@ -6,7 +6,9 @@ import {
   catalogLimits,
   type IndexRows,
   indexedEntry,
+  isRebuild,
   type Row,
+  type RowTraits,
   type StoredIndex,
 } from '@flotilla/txn-format';
 import type { ConfinedTransaction } from './confined-collection.ts';
@@ -18,6 +20,8 @@ import { IndexChanges, rowWrites } from './row-writes.ts';
 export interface Finding {
   /** `undefined` behind the last entry. */
   readonly next: Backfill | undefined;
+  /** What the catalog has yet to note of the rows. */
+  readonly traits: RowTraits | undefined;
 }
 
 /** A step ends with the entry that brings its rows to this multiple of its limit of entries. */
@@ -30,7 +34,9 @@ export async function leftStep(tx: ConfinedTransaction, rows: IndexRows, entryKe
     let examined = 0;
     for (const pair of await tx.readPairs(entryKeys)) {
       if (wanted.length >= rowsPerEntry * entryKeys.length) break;
-      const own = pair === undefined ? [] : rowsToWrite(rows, indexedEntry(pair));
+      const entry = pair && indexedEntry(pair);
+      // Releases up to 0.8 have stored entries whose arrays give no rows, and those must not stop a rebuild.
+      const own = entry === undefined || isRebuild(rows.index) ? rows.rowsOf(entry) : rowsToWrite(rows, entry);
       checkRows(rows, own);
       wanted.push(...own);
       examined += 1;

@@ -225,6 +225,11 @@ export class ConfinedTransaction {
     return readState(await this.#access.reader(), this.#collection);
   }
 
+  /** Whether a stored key is that of an entry of the collection. */
+  isEntry(key: Uint8Array): boolean {
+    return hasPrefix(key, this.#entriesPrefix);
+  }
+
   /**
    * Reads entries and rows. A row that a user has written may name an entry whose key is too long to exist; that entry is absent.
    *

@@ -1,4 +1,5 @@
 // The types by which `by` knows the indexes that a collection declares: their names, and the types of their fields in order.
+import type { OrderedTemporal } from '@flotilla/txn-format';
 import type { CollectionCallOptions, ReadOptions } from '../call-options.ts';
 import type { Entry } from '../entries/entry.ts';
 import type { Comparisons } from '../entries/key-range.ts';
@@ -6,7 +7,7 @@ import type { Page, PageOptions } from '../entries/pager.ts';
 import type { ListedPage, ListingOptions } from '../rows/listing-calls.ts';
 import type { Widened } from '../rows/operators.ts';
 import type { AggregateCall, IndexedPart, WhereOption } from '../rows/where-calls.ts';
-import type { IndexInfo, IndexOptions, IndexProgress, NoClear } from './index-calls.ts';
+import type { IndexInfo, IndexOptions, IndexPart, IndexProgress, NoClear } from './index-calls.ts';
 
 /** The indexes of a collection by their names, as its option `indexes` takes them. */
 export interface IndexDeclarations<Value = unknown> {
@@ -48,15 +49,26 @@ type MayBe<Field, Option extends string> = Option extends keyof Field
     : false
   : false;
 
-type PartOfField<Value, Field> = Field extends { readonly path: infer Path }
-  ? IndexedPart<Value, Path, MayBe<Field, 'each'>> | (MayBe<Field, 'nulls'> extends true ? null : never)
-  : IndexedPart<Value, Field, false>;
+type PartOfField<Value, Key, Field> =
+  | (Field extends { readonly keyPart: infer At }
+      ? PartOfKey<Key, At>
+      : Field extends { readonly path: infer Path }
+        ? IndexedPart<Value, Path, MayBe<Field, 'each'>>
+        : IndexedPart<Value, Field, false>)
+  | (MayBe<Field, 'nulls'> extends true ? null : never);
+
+type PartOfKey<Key, At> = Key extends readonly unknown[]
+  ? NonNullable<At extends keyof Key ? Key[At] : Key[number]>
+  : IndexPart;
+
+/** A later field of an index that is not unique can be null. */
+type NullAt<Declaration, At> = At extends '0' ? never : Declaration extends { readonly unique: true } ? never : null;
 
 /** The types of the fields of a declared index, in their order. */
-export type FieldsOf<Value, Declaration> = Declaration extends { readonly on: infer On }
+export type FieldsOf<Value, Key, Declaration> = Declaration extends { readonly on: infer On }
   ? On extends readonly unknown[]
-    ? { readonly [At in keyof On]: PartOfField<Value, On[At]> }
-    : readonly [PartOfField<Value, On>]
+    ? { readonly [At in keyof On]: PartOfField<Value, Key, On[At]> | NullAt<Declaration, At> }
+    : readonly [PartOfField<Value, Key, On>]
   : never;
 
 type Parts = readonly unknown[];
@@ -71,17 +83,20 @@ type First<Fields extends Parts> = Fields extends readonly [...infer Head, unkno
     ? never
     : Fields | Fields[number];
 
-/** A limit need not be a value that the field can have. */
-type Limit<Part> = Widened<Part> | (Part & null);
+/** A limit need not be a value that the field can have. A number and a bigint are of one kind. */
+type Limit<Part> = Widened<Part> | (Part & null) | (Part extends number | bigint ? number | bigint : never);
+
+/** A time is compared with every field that can be one. */
+type Compared<Part> = Limit<Part> | (Part extends boolean | Uint8Array | null ? never : Date | OrderedTemporal);
 
 type Limits<Fields extends Parts> = { readonly [At in keyof Fields]: Limit<Fields[At]> };
 
 /** Each choice of `equals`, with the limits of the field that follows it. */
 type Selection<Rest extends Parts, Before extends Parts = []> = Rest extends readonly [infer Next, ...infer Later]
-  ? (Equals<Before> & Comparisons<Limit<Next>>) | Selection<Later, [...Before, Next]>
+  ? (Equals<Before> & Comparisons<Compared<Next>>) | Selection<Later, [...Before, Next]>
   : Rest extends readonly []
     ? Equals<Before> & Comparisons<never>
-    : { readonly equals?: First<Rest> } & Comparisons<Limit<Rest[number]>>;
+    : { readonly equals?: First<Rest> } & Comparisons<Compared<Rest[number]>>;
 
 type Equals<Fields extends Parts> = Fields extends readonly []
   ? { readonly equals?: never }
@@ -157,7 +172,7 @@ export interface DeclaredIndex<Value, Key, Fields extends Parts>
 /** The `by` of a collection that declares its indexes. */
 export interface DeclaredBy<Value, Key, Indexes> extends Declaring<Indexes> {
   /** The lookups of a declared index, its `aggregate` and its `clear`. This makes no call. */
-  by<Name extends keyof Indexes & string>(name: Name): DeclaredIndex<Value, Key, FieldsOf<Value, Indexes[Name]>>;
+  by<Name extends keyof Indexes & string>(name: Name): DeclaredIndex<Value, Key, FieldsOf<Value, Key, Indexes[Name]>>;
 }
 
 /** The `by` of such a collection in a transaction or a snapshot. */
@@ -165,7 +180,7 @@ export interface DeclaredViewBy<Value, Key, Indexes> {
   /** The lookups of a declared index, which see a transaction's own writes. */
   by<Name extends keyof Indexes & string>(
     name: Name,
-  ): DeclaredLookups<Value, Key, FieldsOf<Value, Indexes[Name]>, Record<never, never>> & NoClear;
+  ): DeclaredLookups<Value, Key, FieldsOf<Value, Key, Indexes[Name]>, Record<never, never>> & NoClear;
 }
 
 /** A collection in a transaction or a snapshot, whose `by` knows the declared indexes. */

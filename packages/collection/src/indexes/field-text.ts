@@ -25,7 +25,7 @@ export function fieldOfText(text: string): IndexPart {
 }
 
 /**
- * As `fieldOfText`, for the first fields of an index. `null` is a text, except in a field with `nulls`. The index is asked for only then.
+ * As `fieldOfText`, for the first fields of an index. `null` is a text, except in a field that can be null. The index is asked for only then.
  *
  * @throws {TransactionError} with code `invalidArgument`.
  */
@@ -33,8 +33,9 @@ export async function fieldsOfTexts(
   texts: readonly string[],
   index: () => Promise<IndexInfo | undefined>,
 ): Promise<(IndexPart | null)[]> {
-  const fields = texts.includes('null') ? (await index())?.fields : undefined;
-  return texts.map((text, at) => (text === 'null' && fields?.[at]?.nulls === true ? null : fieldOfText(text)));
+  const info = texts.includes('null') ? await index() : undefined;
+  const holdsNull = (at: number) => info?.fields?.[at]?.nulls === true || (at > 0 && info?.unique === false);
+  return texts.map((text, at) => (text === 'null' && holdsNull(at) ? null : fieldOfText(text)));
 }
 
 /** Whether JavaScript reads a time, and does not take its day for one of the next month, as it does with the 31st of February. */

@@ -1,5 +1,12 @@
 import type { BytePair } from '@flotilla/txn-client';
-import { expiryOf, indexedEntry, type RowSelection, type StoredPair } from '@flotilla/txn-format';
+import {
+  contentStartOf,
+  expiryOf,
+  indexedEntry,
+  isStructured,
+  type RowSelection,
+  type StoredPair,
+} from '@flotilla/txn-format';
 import type { CollectionShape, DecodedPair } from '../entries/collection-shape.ts';
 
 /** An entry that a lookup gives, with the key of the row that has led to it. */
@@ -18,6 +25,8 @@ export function entryGivenBy(
   if (pair === undefined || selection.isRepeat(row)) return undefined;
   const { commitTs, key, startTs, value } = pair;
   const decoded = shape.decodeAsIndexed(value);
-  const entry = decoded === undefined ? indexedEntry(pair) : { key, value: decoded, expiresAtMs: expiryOf(value) };
+  const isJson = !isStructured(value, contentStartOf(value));
+  const isExact = decoded !== undefined && !(isJson && selection.rows.mayHaveRounded(decoded));
+  const entry = isExact ? { key, value: decoded, isJson, expiresAtMs: expiryOf(value) } : indexedEntry(pair);
   return selection.gives(row, entry) ? { key, value, commitTs, startTs, decoded, rowKey: row.key } : undefined;
 }

@@ -8,7 +8,7 @@ import type { ElementPath, IndexPart, IndexPath, IndexWhere } from './index-path
 
 export type { IndexPart, IndexPath } from './index-paths.ts';
 
-/** The fields of an index in their order, or a single one by itself. Only a field with `nulls` can be null. */
+/** The fields of an index in their order, or a single one by itself. Only a field with `nulls`, or a later field of an index that is not unique, can be null. */
 export type IndexValue = IndexPart | null | readonly (IndexPart | null)[];
 
 /** How an index holds a field, apart from `each`. */
@@ -21,15 +21,18 @@ interface FieldOptions {
   readonly descending?: boolean | undefined;
 }
 
-/** A field of an index: a path, or a path with options. With `each`, an entry has a row for every distinct element of an array or a Set. */
+/** A field of an index: a path, a path with options, or a part of a tuple key. With `each`, an entry has a row for every distinct element of an array or a Set. */
 export type IndexField<Value = unknown> =
   | IndexPath<Value>
+  | (FieldOptions & { readonly keyPart: number })
   | (FieldOptions & { readonly path: IndexPath<Value>; readonly each?: boolean | undefined })
   | (FieldOptions & { readonly path: ElementPath<Value>; readonly each: true });
 
 /** A field of an index with the options that it has. */
 export interface IndexFieldInfo extends FieldOptions {
+  /** For a part of the key, a name such as `key:0`. */
   readonly path: string;
+  readonly keyPart?: number | undefined;
   readonly each?: boolean | undefined;
 }
 
@@ -69,7 +72,9 @@ export interface IndexInfo {
   readonly state: 'building' | 'ready';
   /** While the index is being built: the entries that the build has read. */
   readonly done?: number;
-  /** Names each field in which a build by release 0.8 or earlier has found arrays or objects that give no row. */
+  /** True for an index that still has the rows of release 0.8 or earlier. It is rebuilt in the background once all nodes are upgraded. */
+  readonly needsRebuild?: true;
+  /** Names each field in which a build by release 0.8 or earlier has found arrays or objects that give no row, and what stops a rebuild. */
   readonly warnings?: readonly string[];
 }
 

@@ -7,7 +7,8 @@ import type { IndexCheck, IndexWorkOptions } from './index-calls.ts';
 import { arrayWarnings } from './index-definition.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { checkIndexName, reporterOf, workOptions } from './index-management.ts';
-import { pagesOf, readyIndex } from './index-view.ts';
+import { readyIndex } from './index-view.ts';
+import { pagesOf } from './row-pages.ts';
 
 const pairsPerPage = 256;
 const maxNamedFaults = 100;

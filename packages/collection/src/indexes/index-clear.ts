@@ -3,9 +3,9 @@
 
 import { observeMethods } from '@flotilla/client';
 import { weightOfRange } from '@flotilla/client/routing';
-import { compareKeys, keyOfText, keyText } from '@flotilla/region';
+import { keyOfText, keyText } from '@flotilla/region';
 import { admit, type BytePair } from '@flotilla/txn-client';
-import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
+import { expiryOf, IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
 import { callOptions, checkOptions, type CollectionCallOptions as Options, type ReadOptions } from '../call-options.ts';
 import type { Home } from '../entries/collection-home.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
@@ -13,10 +13,12 @@ import { indexWrites } from '../observed-calls.ts';
 import { refuseInClosures } from '../running-closures.ts';
 import { checkClearRange } from './clear-range.ts';
 import { Clearing, clearSelectorOf } from './clearing.ts';
+import { isAnsweredByRows, rowsOfEntries } from './former-rows.ts';
 import type { IndexClear, IndexRange, IndexValue } from './index-calls.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
-import { isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
-import { IndexView, type LookupSource, pagesOf, readyIndex } from './index-view.ts';
+import { holdsRow, isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
+import { IndexView, type LookupSource, readyIndex } from './index-view.ts';
+import { type FoundRow, rowPages } from './row-pages.ts';
 
 type Dependencies = IndexDependencies & { readonly home: Home };
 
@@ -25,6 +27,8 @@ interface Target {
   readonly rows: IndexRows;
   readonly range: RowRange;
   readonly fields: readonly unknown[];
+  /** Whether the rows were worked out from the entries, and are not those that leaders know. */
+  readonly isDerived: boolean;
 }
 
 const rowsPerPage = 1_024;
@@ -59,14 +63,21 @@ export class CollectionIndexView<Value, Key> extends IndexView<Value, Key, ReadO
     const where = clearSelectorOf(this.#shape, bounds);
     const asked = withoutEquals(bounds);
     return admit(this.#deps, limits, weightOfRange(undefined), async () => {
-      const reader = await this.#deps.snapshotReader(limits);
-      const rows = await readyIndex(reader, this.#shape.name, this.#name);
-      const prefixField = asked === bounds ? 'prefix' : 'equals';
-      const range = await rowRange(reader, rows, this.#shape, asked, false, prefixField);
-      const target = { rows, range, fields: wholeFieldsOf(asked) };
+      // It begins first, so an entry that has not changed since then is the one that the snapshot's rows name.
       const clearing = await Clearing.begin(this.#deps, where, limits);
-      for await (const page of pagesOf(reader, range, rowsPerPage, rowsPerPage))
-        await clearNamed(clearing, target, page);
+      const reader = await this.#deps.snapshotReader(limits);
+      const shape = this.#shape as CollectionShape<unknown, unknown>;
+      const stored = await readyIndex(reader, shape.name, this.#name);
+      const isDerived = !isAnsweredByRows(stored, shape, asked);
+      const rows = isDerived ? new IndexRows(shape.name, stored.index, true) : stored;
+      const prefixField = asked === bounds ? 'prefix' : 'equals';
+      const range = await rowRange(reader, rows, shape, asked, false, prefixField, 'clear');
+      const target = { rows, range, fields: wholeFieldsOf(asked), isDerived };
+      const rest = { start: range.start, end: range.end, isReverse: false };
+      const pages = isDerived
+        ? rowsOfEntries(reader, shape, rows, range)
+        : rowPages(reader, rows, range, { rest, first: rowsPerPage, most: rowsPerPage });
+      for await (const page of pages) await clearNamed(clearing, target, page);
       return clearing.count;
     });
   }
@@ -79,8 +90,8 @@ function checkedBounds<Key>(given: unknown): IndexRange<Key> & Options {
 }
 
 /** Deletes the entries that a page of rows names, as far as they still lie in the range. */
-async function clearNamed(clearing: Clearing, target: Target, page: readonly BytePair[]): Promise<void> {
-  const { fields, range, rows } = target;
+async function clearNamed(clearing: Clearing, target: Target, page: readonly FoundRow[]): Promise<void> {
+  const { fields, isDerived, range, rows } = target;
   range.inspect?.(page);
   // With `each`, several rows may name one entry.
   const foundAt = new Map(page.map((row) => [keyText(rows.entryKeyOf(row.value)), row.key]));
@@ -89,13 +100,14 @@ async function clearNamed(clearing: Clearing, target: Target, page: readonly Byt
     const place = foundAt.get(keyText(pair.key)) as Uint8Array;
     return rows.rowsOf(indexedEntry(pair)).some((row) => liesIn(target, row, place));
   };
-  // A leader compares only the keys of rows, which do not tell variants apart.
-  await clearing.clearKeys(keys, rows.variantOf(fields) === '' ? range : undefined, isInRange);
+  // A leader compares only the keys of rows, which tell neither variants nor times apart. A row without an expiry is known to be its entry's.
+  const isCertain = range.holds === undefined || page.every(({ value }) => expiryOf(value) === undefined);
+  const isForLeaders = isCertain && !isDerived && rows.variantOf(fields) === '';
+  await clearing.clearKeys(keys, isForLeaders ? range : undefined, isInRange);
 }
 
 /** Whether a row is the one that the snapshot had at `foundAt`, or lies in the range at whichever of its places it is stored. */
 function liesIn({ fields, range, rows }: Target, row: Row, foundAt: Uint8Array): boolean {
   if (rows.variantOf(row.parts.slice(0, fields.length)) !== rows.variantOf(fields)) return false;
-  const isWithin = (key: Uint8Array) => compareKeys(key, range.start) >= 0 && compareKeys(key, range.end) < 0;
-  return rows.rowAt(foundAt, [row]) !== undefined || rows.placesOf(row).every(isWithin);
+  return rows.rowAt(foundAt, [row]) !== undefined || rows.placesOf(row).every((key) => holdsRow(range, key));
 }

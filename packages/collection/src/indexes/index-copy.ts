@@ -1,9 +1,9 @@
 import { indexCatalogKey } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { type ReadView, ViewReader } from '@flotilla/txn-client';
-import { decodeCatalog, type StoredIndex } from '@flotilla/txn-format';
+import { decodeCatalog, isRebuild, needsCurrentRows, type StoredIndex } from '@flotilla/txn-format';
 import type { IndexOptions } from './index-calls.ts';
-import { infoOfDefinition } from './index-definition.ts';
+import { givenFieldsOf, infoOfDefinition } from './index-definition.ts';
 
 /** What makes the same index on another collection. */
 export interface IndexCopy {
@@ -11,13 +11,21 @@ export interface IndexCopy {
   /** The kind of keys with which to open the collection for `createIndex`. */
   readonly keys: StoredIndex['keys'];
   readonly options: IndexOptions;
+  /** Whether a cluster with a node of release 0.8 refuses the index. */
+  readonly needsCurrentRows: boolean;
 }
 
 /** The indexes that a collection has in a snapshot, those that are still being built included. */
 export async function indexCopiesIn(snapshot: ReadView<unknown>, collection: string): Promise<IndexCopy[]> {
-  return (await storedIndexesIn(snapshot, collection)).map((index) => {
-    const { fields, on, ...others } = infoOfDefinition(index);
-    return { name: index.name, keys: index.keys, options: { ...others, on: fields ?? on } };
+  return (await storedIndexesIn(snapshot, collection)).flatMap((index) => {
+    if (isRebuild(index)) return [];
+    const { unique, where } = infoOfDefinition(index);
+    return {
+      name: index.name,
+      keys: index.keys,
+      needsCurrentRows: needsCurrentRows(index),
+      options: { on: givenFieldsOf(index), unique, ...(where && { where }) },
+    };
   });
 }
 

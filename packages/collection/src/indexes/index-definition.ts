@@ -6,14 +6,15 @@ import {
   type FieldCondition,
   type FieldKind,
   fieldOfCondition,
-  isIndexPart,
+  isComparable,
+  isFieldPath,
   plainField,
   type StoredIndex,
 } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown } from '../call-options.ts';
 import { checkPathLength } from '../path-length.ts';
 import { textOfField } from './field-text.ts';
-import type { IndexFieldInfo, IndexInfo } from './index-calls.ts';
+import type { IndexField, IndexFieldInfo, IndexInfo } from './index-calls.ts';
 
 /** What decides the rows of an index. */
 export type IndexDefinition = Pick<StoredIndex, 'kind' | 'on' | 'unique'>;
@@ -26,11 +27,11 @@ interface Field {
 }
 
 const kindNames = ['each', 'ignoreCase', 'nulls', 'descending'] as const;
-const fieldOptions = { path: true, ...plainField };
+const fieldOptions = { path: true, keyPart: true, ...plainField };
 const pathExample = "a path such as 'email' or 'profile.joined'";
 
 /**
- * The definition in the options of `createIndex`. It has a kind only if it needs one, so that release 0.4 can keep all other indexes.
+ * The definition in the options of `createIndex`. It has a kind only if it needs one.
  *
  * @throws {TransactionError} with code `invalidArgument`.
  */
@@ -40,7 +41,8 @@ export function definitionIn(options: { readonly [Name in 'on' | 'unique' | 'whe
   const where = conditionsIn(options.where);
   if (typeof unique !== 'boolean') throw invalid(`unique: must be true or false, got ${shown(unique)}`);
   const on = fields.map(({ path }) => path);
-  if (where.length === 0 && fields.every(({ kind }) => namesOf(kind).length === 0)) return { on, unique };
+  if (where.length === 0 && fields.every(({ kind }) => namesOf(kind).length === 0 && kind.keyPart === undefined))
+    return { on, unique };
   return { on, unique, kind: { fields: fields.map(({ kind }) => kind), where } };
 }
 
@@ -50,7 +52,7 @@ export function isSameDefinition(left: IndexDefinition, right: IndexDefinition):
     JSON.stringify([
       on,
       unique,
-      kind?.fields.map(namesOf),
+      kind?.fields.map((field) => [namesOf(field), field.keyPart]),
       kind?.where.map(({ path, text, type }) => [path, type, text]),
     ]);
   return textOf(left) === textOf(right);
@@ -60,18 +62,29 @@ export function isSameDefinition(left: IndexDefinition, right: IndexDefinition):
 export function infoOfDefinition({ kind, on, unique }: IndexDefinition): DefinitionInfo {
   if (kind === undefined) return { on, unique };
   const fields = on.map((path, at): IndexFieldInfo => {
-    const options = namesOf(kind.fields[at] as FieldKind).map((name) => [name, true]);
-    return { path, ...Object.fromEntries(options) };
+    const field = kind.fields[at] as FieldKind;
+    const options = namesOf(field).map((name) => [name, true]);
+    return { path, ...(field.keyPart !== undefined && { keyPart: field.keyPart }), ...Object.fromEntries(options) };
   });
   if (kind.where.length === 0) return { on, unique, fields };
   const where = Object.fromEntries(kind.where.map((condition) => [condition.path, fieldOfCondition(condition)]));
   return { on, unique, fields, where };
 }
 
+/** The option `on` that gives the fields of a definition. */
+export function givenFieldsOf(definition: IndexDefinition): readonly IndexField[] {
+  const { fields, on } = infoOfDefinition(definition);
+  const givenOf = ({ keyPart, path, ...options }: IndexFieldInfo) => {
+    if (keyPart !== undefined) return { keyPart, ...options } as IndexField;
+    return Object.keys(options).length === 0 ? path : { path, ...options };
+  };
+  return fields?.map(givenOf) ?? on;
+}
+
 /** A definition as a program gives it to `createIndex`, for a message. */
 export function optionsText(definition: IndexDefinition): string {
-  const { fields, on, unique, where } = infoOfDefinition(definition);
-  const given = fields?.map((field) => (Object.keys(field).length === 1 ? field.path : field)) ?? on;
+  const { unique, where } = infoOfDefinition(definition);
+  const given = givenFieldsOf(definition);
   return `{ on: ${JSON.stringify(given)}, unique: ${unique}${where === undefined ? '' : `, where: ${shown(where)}`} }`;
 }
 
@@ -111,7 +124,7 @@ export function arrayWarnings(collection: string, index: StoredIndex, positions:
   return positions.map((at) => `Lookups miss entries of collection ${shown(collection)}: ${arrayFlaw(index, at)}.`);
 }
 
-function namesOf(kind: FieldKind): (keyof FieldKind)[] {
+function namesOf(kind: FieldKind): (typeof kindNames)[number][] {
   return kindNames.filter((name) => kind[name]);
 }
 
@@ -120,7 +133,7 @@ function fieldsIn(on: unknown): Field[] {
   for (const field of given) checkPathLength('on', field);
   const isField = (field: unknown) => isPath(field) || isPlainObject(field);
   if (given.length === 0 || given.length > catalogLimits.fields || !given.every(isField)) {
-    const wanted = `${pathExample}, an object with such a path, or an array of 1 to ${catalogLimits.fields} of these`;
+    const wanted = `${pathExample}, an object with such a path or a keyPart, or an array of 1 to ${catalogLimits.fields} of these`;
     throw invalid(`on: expected ${wanted}; got ${shown(on)}`);
   }
   const fields = given.map((field) => fieldIn(typeof field === 'string' ? { path: field } : (field as object)));
@@ -131,16 +144,26 @@ function fieldsIn(on: unknown): Field[] {
 
 function fieldIn(field: { readonly [Name in keyof typeof fieldOptions]?: unknown }): Field {
   checkOptions('on', field, fieldOptions);
-  const { path } = field;
+  const { keyPart } = field;
+  const { path = keyPart === undefined ? undefined : `key:${keyPart}` } = field;
+  if (keyPart !== undefined) checkKeyPart(field);
   checkPathLength('on', path);
   if (!isPath(path)) throw invalid(`on: expected ${pathExample} as the path of a field, got ${shown(path)}`);
-  const kind = { ...plainField };
+  const kind = { ...plainField, ...(keyPart !== undefined && { keyPart: keyPart as number }) };
   for (const name of kindNames) {
     const { [name]: isSet = false } = field;
     if (typeof isSet !== 'boolean') throw invalid(`on: ${name} must be true or false, got ${shown(isSet)}`);
     kind[name] = isSet;
   }
   return { path, kind };
+}
+
+/** The path that `indexes` gives for a part of the key may come back with it. */
+function checkKeyPart({ each, keyPart, path }: { readonly [Name in keyof typeof fieldOptions]?: unknown }): void {
+  if (!Number.isSafeInteger(keyPart) || (keyPart as number) < 0)
+    throw invalid(`on: keyPart is the position of a part of the key, from 0; got ${shown(keyPart)}`);
+  if (path !== undefined && path !== `key:${keyPart}`) throw invalid('on: a field has a path or a keyPart, not both');
+  if (each === true) throw invalid('on: a part of a key has no elements, so keyPart cannot be combined with each');
 }
 
 /** Sorted, so that the order of the properties makes no other index. */
@@ -159,8 +182,8 @@ function conditionsIn(where: unknown): FieldCondition[] {
 function conditionIn(path: string, field: unknown): FieldCondition {
   checkPathLength('where', path);
   if (!isPath(path)) throw invalid(`where: expected ${pathExample}, got ${shown(path)}`);
-  if (field !== null && !isIndexPart(field)) {
-    const wanted = 'null, a string, a number, a bigint, a boolean, bytes or a Date';
+  if (field !== null && !isComparable(field)) {
+    const wanted = 'null, a string, a number, a bigint, a boolean, bytes, a Date or a Temporal value';
     throw invalid(`where: ${shown(path)} can only be compared with ${wanted}; got ${shown(field)}`);
   }
   const condition = conditionOf(path, field);
@@ -169,5 +192,5 @@ function conditionIn(path: string, field: unknown): FieldCondition {
 }
 
 function isPath(path: unknown): path is string {
-  return typeof path === 'string' && path.length <= catalogLimits.pathLength && !path.split('.').includes('');
+  return isFieldPath(path) && path !== '';
 }

@@ -14,13 +14,16 @@ import type {
 import { type BytePair, maxReadsUnderWay, PreconditionError, TransactionError } from '@flotilla/txn-client';
 import {
   clusterKeyOf,
+  currentWriterFlag,
   decodeCatalog,
+  encodeCatalog,
   hasTimeToLive,
   type IndexCatalog,
   type IndexedEntry,
   IndexRows,
   indexedEntry,
   type StoredIndex,
+  unnotedTraitsOf,
   withFixedExpiry,
 } from '@flotilla/txn-format';
 import { mismatchIn } from '../entries/index-mismatch.ts';
@@ -32,13 +35,13 @@ import type { KnownIndex } from './unique-lookup.ts';
 /** The indexes of a collection as a client has last read them. */
 interface Kept {
   readonly schemaVersion: bigint;
-  readonly indexes: readonly IndexRows[];
+  indexes: readonly IndexRows[];
   /** Keys of the cluster: the catalog, which comes before the entries, and one behind all rows. */
   readonly first: Uint8Array;
   readonly last: Uint8Array;
   /** How many more writes have to find their entries new before the client assumes that again. */
   newPutsNeeded: number;
-  /** As the catalog has them. An index becomes ready without a new schema version. */
+  /** As the catalog has them. An index becomes ready, and gets traits, without a new schema version. */
   stored: readonly StoredIndex[];
 }
 
@@ -69,9 +72,10 @@ export class IndexMaintainer implements IndexUpkeep {
     return this.#keptFor(key) !== undefined;
   }
 
-  /** The schema version of a stored key's collection, if that is known to have indexes. */
+  /** The schema version that a `clear` names for a stored key's collection, if that is known to have indexes. */
   schemaVersionOf(key: Uint8Array): bigint | undefined {
-    return this.#keptFor(key)?.schemaVersion;
+    const kept = this.#keptFor(key);
+    return kept && kept.schemaVersion + flagFor(kept.indexes);
   }
 
   /** The most rows that a stored entry has in the known indexes. */
@@ -130,10 +134,10 @@ export class IndexMaintainer implements IndexUpkeep {
   /** Takes in a catalog that was just read. */
   note(collection: string, { generation, indexes }: IndexCatalog): void {
     const kept = this.#kept.get(collection);
+    const rows = indexes.map((index) => new IndexRows(collection, index));
     if (indexes.length === 0) this.#kept.delete(collection);
-    else if (kept?.schemaVersion === BigInt(generation)) kept.stored = indexes;
+    else if (kept?.schemaVersion === BigInt(generation)) [kept.stored, kept.indexes] = [indexes, rows];
     else {
-      const rows = indexes.map((index) => new IndexRows(collection, index));
       const first = clusterKeyOf(indexCatalogKey(collection));
       const last = clusterKeyOf(prefixEnd(indexRowsPrefix(collection)));
       this.#kept.set(collection, {
@@ -206,7 +210,10 @@ export class IndexMaintainer implements IndexUpkeep {
         const entries = await this.#addChanges(changes, own, basis, time);
         const source = { read: readerOver(entries, basis, time), preconditions: basis.preconditions };
         const rows = rowWrites(changes.indexes, source);
-        return { schemaVersion, entries, rows: types.isPromise(rows) ? await rows : rows };
+        const writes = types.isPromise(rows) ? await rows : rows;
+        if (changes.indexes.some(({ added, rows }) => unnotedTraitsOf(rows, added) !== undefined))
+          writes.push(...(await this.#noteTraits(collection, changes, basis, time)));
+        return { schemaVersion: schemaVersion + flagFor(indexes), entries, rows: writes };
       } catch (error) {
         if (!(error instanceof TransactionError && refusalsByIndexes.includes(error.code))) throw error;
         // No store has seen this write, and so none has told that the index in its way is gone.
@@ -215,6 +222,21 @@ export class IndexMaintainer implements IndexUpkeep {
         changes.discard();
       }
     }
+  }
+
+  /** The write that notes the traits of new rows in the catalog, unless another transaction has done so. */
+  async #noteTraits(collection: string, changes: EntryChanges, basis: CommitBasis, time: CallTime) {
+    const key = indexCatalogKey(collection);
+    const catalog = decodeCatalog((await readStored(basis, [key], time))[0]?.value);
+    if (this.#kept.get(collection)?.schemaVersion === BigInt(catalog.generation)) this.note(collection, catalog);
+    let { indexes } = catalog;
+    for (const { added, rows } of changes.indexes) {
+      // An index that is newer than the snapshot has made a newer catalog, with which the write then conflicts.
+      const index = indexes.find(({ id }) => id === rows.index.id) ?? rows.index;
+      const traits = unnotedTraitsOf(new IndexRows(collection, index), added);
+      if (traits !== undefined) indexes = indexes.map((one) => (one === index ? { ...one, ...traits } : one));
+    }
+    return indexes === catalog.indexes ? [] : [{ key, value: encodeCatalog({ ...catalog, indexes }) }];
   }
 
   /** The entries that the writes replace, as far as those were found or can be assumed, and the positions of the other writes. */
@@ -279,6 +301,11 @@ export class IndexMaintainer implements IndexUpkeep {
     const nowMs = await this.leaderTimeMs(mortal.key, time);
     return own.map(({ key, value }) => ({ key, value: value && withFixedExpiry(value, nowMs) }));
   }
+}
+
+/** Tells a leader that this client knows rows 4. */
+function flagFor(indexes: readonly IndexRows[]): bigint {
+  return indexes.some(({ isCurrent }) => isCurrent) ? currentWriterFlag : 0n;
 }
 
 /** Only a reader that a program has supplied can lack `getPairs`. */

@@ -1,11 +1,22 @@
 // Creating, listing and dropping the indexes of a collection.
 
 import { isPlainObject } from '@flotilla/runtime';
-import { TransactionError } from '@flotilla/txn-client';
-import { catalogLimits, type IndexCatalog, IndexRows, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
-import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
+import { requireFeature, TransactionError } from '@flotilla/txn-client';
+import {
+  type BuildFailure,
+  catalogLimits,
+  hasCurrentRows,
+  type IndexCatalog,
+  IndexRows,
+  isRebuild,
+  needsCurrentRows,
+  type SchemaChange,
+  type StoredIndex,
+} from '@flotilla/txn-format';
+import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { visitEntries } from '../entries/entry-ranges.ts';
+import { withinTime } from '../entries/timed-call.ts';
 import { leasePollMs } from '../lease-watch.ts';
 import { bytesOfText } from '../values/value-codec.ts';
 import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
@@ -14,6 +25,8 @@ import { DuplicateError } from './duplicate-error.ts';
 import type { IndexInfo, IndexOptions, IndexProgress, IndexWorkOptions } from './index-calls.ts';
 import { arrayWarnings, definitionIn, infoOfDefinition, isSameDefinition, optionsText } from './index-definition.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
+import { currentIndexOf, rebuildFailureOf } from './index-rebuild.ts';
+import { allowsCurrentRows } from './rebuild-sweep.ts';
 import { SchemaChangeRunner, without } from './schema-change.ts';
 
 type Shape = CollectionShape<unknown, unknown>;
@@ -35,14 +48,18 @@ export async function createIndex(
   const wanted = definitionOf(shape, name, options);
   const limits = { signal: options.signal, timeoutMs: options.timeoutMs };
   const work = new CallersChange(deps, shape.name, limits);
-  let index = existing((await work.read()).catalog, wanted, shape);
-  if (index?.isReady === true) return infoOf(shape, index, undefined);
+  const found = (await work.read()).catalog;
+  let index = existing(found, wanted, shape);
+  if (index?.isReady === true) return infoOf(shape, found, index);
+  if (needsCurrentRows(wanted))
+    await withinTime(deps, limits, async (time) => requireFeature(deps.clusterVersion, 'indexRows', time));
+  const isCurrent = needsCurrentRows(wanted) || (await allowsCurrentRows(deps, limits));
   const report = await reporterOf(deps, shape, options);
   await work.runner.editCatalog((catalog, schemaVersion) => {
     index = existing(catalog, wanted, shape);
     if (index !== undefined) return undefined;
     checkRoom(catalog);
-    index = { ...wanted, id: schemaVersion, isReady: false };
+    index = isCurrent ? currentIndexOf(wanted, schemaVersion) : { ...wanted, id: schemaVersion, isReady: false };
     return { ...catalog, generation: schemaVersion, indexes: [...catalog.indexes, index] };
   });
   const { id } = index as StoredIndex;
@@ -51,10 +68,11 @@ export async function createIndex(
     if (state.change?.backfill?.indexId === id) report(state.change.backfill.entries);
     return isSettled(state, id);
   });
-  const built = catalog.indexes.find((one) => one.id === id);
+  // A rebuild may have taken its place already.
+  const built = catalog.indexes.find((one) => one.id === id || (one.replaces === id && one.isReady));
   if (built?.isReady !== true) throw failureOf(catalog, new IndexRows(shape.name, index as StoredIndex));
   report('all');
-  return infoOf(shape, built, undefined);
+  return infoOf(shape, catalog, built);
 }
 
 /**
@@ -112,7 +130,7 @@ export async function ensureIndexes(
   for (const { declaration, name, stored } of plans) {
     const report = onProgress && ((progress: IndexProgress) => onProgress({ index: name, ...progress }));
     const work = { ...declaration, onProgress: report, signal, timeoutMs };
-    infos.push(stored?.isReady ? infoOf(shape, stored, undefined) : await createIndex(deps, shape, name, work));
+    infos.push(stored?.isReady ? infoOf(shape, catalog, stored) : await createIndex(deps, shape, name, work));
   }
   return infos;
 }
@@ -129,9 +147,10 @@ export async function dropIndex(
   const work = new CallersChange(deps, shape.name, options);
   let id: string | undefined;
   await work.runner.editCatalog((catalog, schemaVersion) => {
-    const index = catalog.indexes.find((one) => one.name === name);
-    id = index?.id;
-    return index && without(catalog, index, schemaVersion);
+    // A rebuild has the name of its index, and comes behind it.
+    const named = catalog.indexes.filter((one) => one.name === name);
+    id = named[0]?.id;
+    return id === undefined ? undefined : named.reduce((rest, one) => without(rest, one, schemaVersion), catalog);
   });
   if (id !== undefined) await work.run((state) => isSettled(state, id as string));
   return id !== undefined;
@@ -145,7 +164,7 @@ export async function listIndexes(
 ): Promise<IndexInfo[]> {
   checkOptions('indexes', options, callOptions);
   const { catalog, change } = await new CallersChange(deps, shape.name, options).read();
-  return catalog.indexes.map((index) => infoOf(shape, index, change));
+  return catalog.indexes.filter((index) => !isRebuild(index)).map((index) => infoOf(shape, catalog, index, change));
 }
 
 /** Makes the function that tells a caller of progress. The entries are counted only for a caller who wants to hear of it. */
@@ -211,7 +230,7 @@ class CallersChange {
 
 /** @throws {TransactionError} with code `invalidArgument` if the catalog cannot take another index. */
 function checkRoom({ dropped, indexes }: IndexCatalog): void {
-  if (indexes.length >= catalogLimits.indexes)
+  if (indexes.filter((index) => !isRebuild(index)).length >= catalogLimits.indexes)
     throw invalid(`createIndex: a collection has up to ${catalogLimits.indexes} indexes`);
   if (indexes.length + dropped.length >= catalogLimits.ids)
     throw invalid(`createIndex: the rows of ${dropped.length} dropped indexes are not removed yet; try again later`);
@@ -225,6 +244,8 @@ function definitionOf(shape: Shape, name: string, options: IndexOptions): Defini
     const reason = 'every program that writes the collection has to read the fields, and only this one has the codec';
     throw invalid(`createIndex: an index needs JSON or structured values, because ${reason}`);
   }
+  if (shape.keyKind !== 'tuple' && definition.kind?.fields.some(({ keyPart }) => keyPart !== undefined) === true)
+    throw invalid("on: keyPart needs a collection with keys: 'tuple'");
   return { name, ...definition, keys: shape.keyKind };
 }
 
@@ -254,10 +275,22 @@ function failureOf({ failures }: IndexCatalog, rows: IndexRows): TransactionErro
   return error;
 }
 
-function infoOf(shape: Shape, index: StoredIndex, change: SchemaChange | undefined): IndexInfo {
-  const { arrayFields, id, isReady, name } = index;
-  const warnings = arrayFields && { warnings: arrayWarnings(shape.name, index, arrayFields) };
-  const info = { name, ...infoOfDefinition(index), ...warnings };
-  if (isReady) return { ...info, state: 'ready' };
+/** Why an index still has the rows of an earlier release, and what to do. */
+function rebuildWarning(shape: Shape, index: StoredIndex, { keys, message }: BuildFailure): string {
+  const place = `Index ${shown(index.name)} of collection ${shown(shape.name)} keeps the rules of release 0.8`;
+  if (keys === undefined)
+    return `${place}, because its rebuild has failed: ${message}. Mend that, drop the index, and create it again.`;
+  const stored = [Buffer.from(keys[0], 'base64'), Buffer.from(keys[1], 'base64')] as const;
+  const both = new DuplicateError(new IndexRows(shape.name, index), stored).keys.map(shownOwnKey).join(' and ');
+  return `${place}, because it is unique, and the keys ${both} have fields that are now equal, as 5 and 5n are. Change or delete one of them, and the index is rebuilt.`;
+}
+
+function infoOf(shape: Shape, catalog: IndexCatalog, index: StoredIndex, change?: SchemaChange): IndexInfo {
+  const { arrayFields = [], id, isReady, name } = index;
+  const failure = rebuildFailureOf(catalog, index);
+  const warnings = arrayWarnings(shape.name, index, arrayFields);
+  if (failure !== undefined) warnings.push(rebuildWarning(shape, index, failure));
+  const info = { name, ...infoOfDefinition(index), ...(warnings.length > 0 && { warnings }) };
+  if (isReady) return { ...info, state: 'ready', ...(!hasCurrentRows(index) && { needsRebuild: true }) };
   return { ...info, state: 'building', done: change?.backfill?.indexId === id ? change.backfill.entries : 0 };
 }

@@ -1,8 +1,10 @@
 // The paths of a value's type, so that an index on a field which the type lacks does not compile.
+
+import type { Comparable } from '@flotilla/txn-format';
 import type { Spelled, Steps } from '../rows/path.ts';
 
-/** What a field has to be for its entry to be in an index. */
-export type IndexPart = string | number | bigint | boolean | Uint8Array | Date;
+/** What an index can sort by: a string, a number, a bigint, a boolean, bytes, a Date, or a Temporal value that has an order. */
+export type IndexPart = Comparable;
 
 type Leaf = IndexPart | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> | RegExp;
 

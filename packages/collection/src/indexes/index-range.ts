@@ -1,33 +1,60 @@
 import { types } from 'node:util';
 import { compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { PairReader } from '@flotilla/txn-client';
-import type { IndexRows } from '@flotilla/txn-format';
+import {
+  type Comparable,
+  type IndexRows,
+  isComparable,
+  type Kind,
+  kindOf,
+  type Row,
+  timeOfLimit,
+} from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import {
   compared,
+  comparisons,
   equalParts,
-  isBeyondJson,
-  kindOf,
+  isWithin,
+  overlapOf,
   partsIn,
   refuseDisjoint,
+  refuseMixedKinds,
   refuseOutside,
   type Span,
+  spanOfKind,
   spanOfParts,
+  withinKind,
 } from '../entries/part-bounds.ts';
 import type { IndexRange, IndexValue } from './index-calls.ts';
 import { checkedFields } from './index-row.ts';
+import { type TimeSelection, timeSelectionOf } from './time-pieces.ts';
 
-/** A range of rows. */
-export interface RowRange extends StoredRange {
+/** A range of rows. With a limit that is a time, it has only the rows that `holds` tells. */
+export interface RowRange extends StoredRange, Partial<TimeSelection> {
+  /** The rows in ascending order, where they were worked out from the entries and are not stored. */
+  readonly derived?: readonly Row[] | undefined;
   /** Takes each page of rows, where only they can tell whether a bound does what it seems to. */
   readonly inspect?: ((rows: readonly { readonly key: Uint8Array }[]) => void) | undefined;
 }
 
+const places = ['start', 'after', 'end'] as const;
+
+/** Whether a range has the row with this key. */
+export function holdsRow(range: RowRange, key: Uint8Array): boolean {
+  return isWithin(range, key) && range.holds?.(key) !== false;
+}
+
 /** Whether an argument is an object of bounds, and not the fields to look for. */
 export function isRange(argument: unknown): argument is object {
-  const isFields = Array.isArray(argument) || types.isDate(argument) || types.isUint8Array(argument);
+  const isFields = Array.isArray(argument) || types.isDate(argument) || isComparable(argument) || isTemporal(argument);
   return typeof argument === 'object' && argument !== null && !isFields;
+}
+
+/** A Duration is refused as a field. As a range it would have no bounds. */
+function isTemporal(argument: unknown): boolean {
+  return Object.prototype.toString.call(argument).startsWith('[object Temporal.');
 }
 
 /**
@@ -59,17 +86,12 @@ export async function rowRange<Key>(
   range: IndexRange<Key>,
   isReverse: boolean,
   prefixField: string,
+  call?: 'clear',
 ): Promise<RowRange> {
   const { after, end, prefix, start } = range;
   const { name, on, unique } = rows.index;
   const place = () => `index ${shown(name)} of collection ${shown(shape.name)}`;
-  const fieldsOf = (field: string, parts: readonly unknown[]) => {
-    const fields = checkedFields(rows, field, parts);
-    const misfit = shape.hasJsonValues ? fields.find(isBeyondJson) : undefined;
-    if (misfit === undefined) return fields;
-    const cause = `the values are JSON, so no field is ${kindOf(misfit)}; give a number or a string, as the field is stored`;
-    throw invalid(`${field}: in ${place()} ${cause}`);
-  };
+  const fieldsOf = (field: string, parts: readonly unknown[]) => checkedFields(rows, shape, field, parts);
   const keyOf = (field: string, bound: unknown, mayHaveKey: boolean): Uint8Array => {
     const parts = partsIn(bound);
     if (parts.length <= on.length) return rows.keyOf(fieldsOf(field, parts));
@@ -89,37 +111,61 @@ export async function rowRange<Key>(
   const equal =
     prefix === undefined || typeof prefix === 'string' ? undefined : spanOfParts(keyOf(prefixField, prefix, false));
   const beginning = typeof prefix === 'string' ? rows.keyOfBeginning(prefix) : rows.prefix;
-  const first = wholeFieldsOf(range);
-  const spanOf = (field: string, part: unknown): Span => {
-    if (first.length === on.length) throw invalid(`${field}: equals has all fields of ${place()}, so none follows`);
-    return spanOfParts(keyOf(field, [...first, part], false));
+  const first = fieldsOf(prefixField, wholeFieldsOf(range));
+  const kindSpanAt = (parts: readonly unknown[], field: string): Span => {
+    const fields = fieldsOf(field, parts);
+    const last = fields.at(-1);
+    const kind = typeof last === 'bigint' && !rows.isCurrent ? 'bigint' : (kindOf(last) as Kind);
+    return spanOfKind(rows.keyOf(fields.slice(0, -1)), kind, rows.kinds[parts.length - 1]?.descending);
   };
+  const times: { -readonly [Name in (typeof comparisons)[number]]?: Comparable } = {};
+  const others: { -readonly [Name in (typeof comparisons)[number]]?: unknown } = {};
+  for (const field of comparisons) {
+    const limit = range[field];
+    if (limit === undefined) continue;
+    if (first.length === on.length) throw invalid(`${field}: equals has all fields of ${place()}, so none follows`);
+    if (isComparable(limit) && timeOfLimit(limit) !== undefined) times[field] = limit;
+    else others[field] = limit;
+  }
   const whole = equal ?? { start: beginning, end: prefixEnd(beginning) };
-  const within = compared(whole, range, spanOf, rows.kinds[first.length]?.descending);
+  const within = compared(whole, others, {
+    spanOf: (field, part) => spanOfParts(keyOf(field, [...first, part], false)),
+    kindSpanOf: (part) => kindSpanAt([...first, part], prefixField),
+    isDescending: rows.kinds[first.length]?.descending,
+  });
+  const hasTimes = Object.keys(times).length > 0;
+  if (hasTimes) refuseMixedKinds(range);
   const boundOf = async (field: string, bound: unknown): Promise<Uint8Array> => {
     const key = await placeOf(field, bound);
     const isText = equal === undefined && typeof partsIn(bound)[0] === 'string';
     if (prefix !== undefined) (isText ? refuseDisjoint : refuseOutside)(whole, field, key, place);
     return key;
   };
-  const lows = [within.start];
-  const highs = [within.end];
+  let span = within;
   /** The end of the rows that `after: [value, Infinity]` is meant to skip. */
   let skippedEnd: Uint8Array | undefined;
-  if (start !== undefined) lows.push(await boundOf('start', start));
+  if (start !== undefined) span = overlapOf(span, { ...span, start: await boundOf('start', start) });
   if (after !== undefined) {
     const key = await boundOf('after', after);
     const parts = partsIn(after);
-    lows.push(!unique && parts.length === on.length ? spanOfParts(key).end : successorOf(key));
+    span = overlapOf(span, {
+      ...span,
+      start: !unique && parts.length === on.length ? spanOfParts(key).end : successorOf(key),
+    });
     if (parts.length > 1 && parts.at(-1) === Number.POSITIVE_INFINITY)
       skippedEnd = spanOfParts(keyOf('after', parts.slice(0, -1), false)).end;
   }
-  if (end !== undefined) highs.push(await boundOf('end', end));
-  const stored = {
-    start: lows.reduce((highest, low) => (compareKeys(low, highest) > 0 ? low : highest)),
-    end: highs.reduce((lowest, high) => (compareKeys(high, lowest) < 0 ? high : lowest)),
-    isReverse,
-  };
+  if (end !== undefined) span = overlapOf(span, { ...span, end: await boundOf('end', end) });
+  for (const field of places) {
+    const parts = range[field] === undefined ? [] : partsIn(range[field]);
+    // A bound that names one row goes on behind an earlier read, and so with rows of every kind.
+    const goesOn = call !== 'clear' && field === (isReverse ? 'end' : 'after') && unique && parts.length === on.length;
+    const last = parts.at(-1) ?? null;
+    if (last === null || goesOn || parts.length > on.length) continue;
+    const before = keyOf(field, parts.slice(0, -1), false);
+    span = withinKind(span, { isEnd: field === 'end', before, last, kind: kindSpanAt(parts, field) });
+  }
+  const stored = { ...span, isReverse, ...(hasTimes && timeSelectionOf(rows, first, times, shape.hasJsonValues)) };
   // A range that stays within the value does not mean to skip it: `Infinity` is the top of a descending field.
   if (skippedEnd === undefined || compareKeys(stored.end, skippedEnd) <= 0) return stored;
   return { ...stored, inspect: (found) => refuseUnskipped(found, skippedEnd, place) };

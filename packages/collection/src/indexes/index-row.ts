@@ -1,36 +1,40 @@
 // What a client adds to `IndexRows`: the errors for fields and entries that an index cannot hold.
-import {
-  decodedContent,
-  type IndexedEntry,
-  type IndexRows,
-  isIndexPart,
-  type Row,
-  type RowField,
-  valueAt,
-} from '@flotilla/txn-format';
+import { types } from 'node:util';
+import { asWrittenInJson, type IndexedEntry, type IndexRows, type Row, type RowField } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import { CollectionShape } from '../entries/collection-shape.ts';
-import type { IndexPart } from './index-calls.ts';
 import { arrayFlaw } from './index-definition.ts';
 
-/** The fields at these paths of a value that was read as bytes; `undefined` if it lacks one. */
-export function indexFieldsOf(on: readonly string[], content: Uint8Array): IndexPart[] | undefined {
-  const value = decodedContent(content);
-  const parts = on.map((path) => valueAt(value, path.split('.')));
-  return parts.every(isIndexPart) ? parts : undefined;
-}
-
 /**
- * The first fields of an index as a caller has given them in `argument`.
+ * The first fields of an index as a caller has given them in `argument`, with long integers as the rows of JSON have them.
  *
  * @throws {TransactionError} with code `invalidArgument` for what the index cannot hold.
  */
-export function checkedFields(rows: IndexRows, argument: string, fields: readonly unknown[]): readonly RowField[] {
-  if (rows.canHold(fields)) return fields;
-  const field = fields[rows.misfitIn(fields)];
-  const hint = field === null ? '; only a field with nulls: true holds null' : '';
-  const wanted = 'a string, a number, a bigint, a boolean, bytes or a Date';
-  throw invalid(`${argument}: expected ${wanted}, got ${shown(field)}${hint}`);
+export function checkedFields(
+  rows: IndexRows,
+  { hasJsonValues }: { readonly hasJsonValues: boolean },
+  argument: string,
+  fields: readonly unknown[],
+): readonly RowField[] {
+  if (!rows.canHold(fields)) {
+    const field = fields[rows.misfitIn(fields)];
+    const hint =
+      field === null
+        ? '; only a field with nulls: true, or a later field of an index that is not unique, holds null'
+        : '';
+    const wanted = 'a string, a number, a bigint, a boolean, bytes, a Date or a Temporal value';
+    throw invalid(`${argument}: expected ${wanted}, got ${shown(field)}${hint}`);
+  }
+  if (!hasJsonValues) return fields;
+  return fields.map((field, at) => {
+    if (field === null || rows.kinds[at]?.keyPart !== undefined) return field;
+    if (typeof field === 'number') return rows.isCurrent ? asWrittenInJson(field) : field;
+    if (typeof field === 'bigint') return rows.isCurrent ? field : Number(field);
+    if (typeof field !== 'object') return field;
+    const place = `index ${shown(rows.index.name)} of collection ${shown(rows.collection)}`;
+    const cause = `the values are JSON, so no field is ${types.isDate(field) ? 'a Date' : types.isUint8Array(field) ? 'bytes' : 'a Temporal value'}`;
+    throw invalid(`${argument}: in ${place} ${cause}; give a number or a string, as the field is stored`);
+  });
 }
 
 /** @throws {TransactionError} with code `invalidArgument` if the rows of one entry cannot be stored. */

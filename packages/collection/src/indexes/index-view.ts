@@ -1,16 +1,16 @@
 import { type CallPlans, observeMethods } from '@flotilla/client';
 import { weightOfRange } from '@flotilla/client/routing';
-import { compareKeys, indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
+import { indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
 import { isPlainObject } from '@flotilla/runtime';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
-import { decodeCatalog, IndexRows, RowSelection } from '@flotilla/txn-format';
+import { decodeCatalog, IndexRows, isRebuild, type RowField, RowSelection, rowsPrefixOf } from '@flotilla/txn-format';
 import { checkOptions, checkRange, invalid, type ReadOptions, shown, throwIfCancelled } from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
 import { type Page, type PageOptions, Pager, type PlacedPair, pageOptions } from '../entries/pager.ts';
-import { partsIn } from '../entries/part-bounds.ts';
+import { overlapOf, partsIn } from '../entries/part-bounds.ts';
 import { preparedNow } from '../entries/prepared-items.ts';
 import { indexCalls } from '../observed-calls.ts';
 import type { Accumulation } from '../rows/accumulation.ts';
@@ -18,12 +18,14 @@ import { Aggregation, aggregateOptions } from '../rows/aggregation.ts';
 import { isListing, Listing, listingOptions } from '../rows/listing.ts';
 import { aggregateKeys, selectedPairs } from '../rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from '../rows/where.ts';
+import { derivedRows, isAnsweredByRows, isTooLargeToRead } from './former-rows.ts';
 import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
 import type { IndexLookups, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
 import { isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
 import { checkedFields } from './index-row.ts';
-import { type OwnRows, ownRowsOf } from './own-rows.ts';
+import { ownRowsOf } from './own-rows.ts';
+import { type FoundRow, likelyPartOf, rowPages } from './row-pages.ts';
 import type { KnownIndex, Lookup } from './unique-lookup.ts';
 
 /** Where the lookups of an index read. */
@@ -44,9 +46,6 @@ export interface LookupSource {
   /** Admits a lookup that is a call of its own, and no step of a transaction or a snapshot. */
   readonly admit?: <Result>(limits: ReadOptions, weight: number, work: () => Promise<Result>) => Promise<Result>;
 }
-
-/** A row, which may have outlived its entry. */
-type FoundRow = Pick<BytePair, 'key' | 'value'>;
 
 /** What one lookup needs to get from rows to their entries. */
 interface RowReading {
@@ -108,7 +107,7 @@ export async function readyIndex(reader: PairReader, collection: string, name: s
 }
 
 function readyIndexIn(catalog: BytePair | undefined, collection: string, name: string): IndexRows {
-  const { indexes } = decodeCatalog(catalog?.value);
+  const indexes = decodeCatalog(catalog?.value).indexes.filter((one) => !isRebuild(one));
   const index = indexes.find((one) => one.name === name);
   if (index?.isReady === true) return new IndexRows(collection, index);
   if (index !== undefined) {
@@ -152,27 +151,9 @@ function* within<Item>(budget: { left: number }, items: Iterable<Item>): Generat
   }
 }
 
-/** The stored pairs of a range, in pages of `first` pairs and then of more, up to `most`. */
-export async function* pagesOf(reader: PairReader, range: StoredRange, first: number, most: number) {
-  let rest = range;
-  for (let size = first; ; size = Math.min(4 * size, most)) {
-    const page = await reader.readPage(rest, size);
-    yield page;
-    const last = page[size - 1]?.key;
-    if (last === undefined) return;
-    rest = range.isReverse ? { ...rest, end: last } : { ...rest, start: successorOf(last) };
-  }
-}
-
 /** The entry that has all fields of a unique index. */
-async function uniqueEntry(
-  reader: PairReader,
-  rows: IndexRows,
-  shape: EntryDecoder,
-  call: string,
-  fields: readonly unknown[],
-) {
-  const key = rows.keyOf(checkedFields(rows, call, fields));
+async function uniqueEntry(reader: PairReader, rows: IndexRows, shape: EntryDecoder, fields: readonly RowField[]) {
+  const key = rows.keyOf(fields);
   const places = rows.fits({ key }) ? rows.placesOf({ key, variant: rows.variantOf(fields) }) : [];
   const found = places.length === 0 ? [] : (await reader.readPairs(places)).filter((row) => row !== undefined);
   const selection = new RowSelection(rows, { start: key, end: prefixEnd(key), isReverse: false }, fields);
@@ -188,6 +169,13 @@ function scanForEntries(
   const pairs = Number.isFinite(limit) ? Math.min(limit, maxPageRows) : firstPageRows;
   const withEntries = selector === undefined || undefined;
   return { range: { start: range.start, end: range.end, isReverse: range.isReverse, withEntries }, pairs };
+}
+
+/** The prefix of the index that a rebuild has replaced, if its rows have kept their places, so that its cursors still lead on. */
+function formerPrefixOf({ collection, index }: IndexRows): Uint8Array | undefined {
+  return index.replaces === undefined || index.hasMovedRows === true
+    ? undefined
+    : rowsPrefixOf(collection, index.replaces);
 }
 
 /** Stands in for a snapshot that has not begun. Hardly any bound needs one. */
@@ -276,25 +264,35 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
           accumulation.add(pair);
       }
     };
-    const needsRows =
-      !totals.isCount || !selection.trustsLastingRows || range.inspect || ownRowsOf(reader.ownWrites, rows);
-    for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
-      range.inspect?.(page);
-      const certain = page.filter((row) => selection.isCertain(row));
-      if (totals.isCount) totals.addCount(certain.length);
-      else
-        await aggregateKeys(
-          reader,
-          certain.map(({ value }) => rows.entryKeyOf(value)),
-          accumulation,
-        );
-      if (certain.length < page.length) await addDoubtful(page.filter((row) => !selection.isCertain(row)));
-      // The first page has come with the snapshot, and mostly is all. The stores count the rest.
-      const last = page[countedPerPage - 1];
-      if (needsRows || last === undefined || reader.countLasting === undefined) continue;
-      totals.addCount(await reader.countLasting({ ...range, start: successorOf(last.key) }, addDoubtful));
-      break;
-    }
+    const own = range.derived ?? ownRowsOf(reader.ownWrites, rows);
+    const addPart = async (part: RowRange, rest: StoredRange) => {
+      const needsRows = !totals.isCount || !selection.trustsLastingRows || range.inspect || own || part.pieces;
+      for await (const page of rowPages(reader, rows, part, { rest, first: countedPerPage, most: countedPerPage })) {
+        range.inspect?.(page);
+        const certain = page.filter((row) => selection.isCertain(row));
+        if (totals.isCount) totals.addCount(certain.length);
+        else
+          await aggregateKeys(
+            reader,
+            certain.map(({ value }) => rows.entryKeyOf(value)),
+            accumulation,
+          );
+        if (certain.length < page.length) await addDoubtful(page.filter((row) => !selection.isCertain(row)));
+        // The first page has come with the snapshot, and mostly is all. The stores count the rest.
+        const last = page[countedPerPage - 1];
+        if (needsRows || last === undefined || reader.countLasting === undefined) continue;
+        const counted = await reader.countLasting({ ...rest, start: successorOf(last.key) }, addDoubtful);
+        totals.addCount(counted);
+        break;
+      }
+    };
+    const { end, isReverse, pieces, start } = range;
+    const exact = totals.isCount && own === undefined ? pieces?.find((one) => one.isExact && one.isLikely) : undefined;
+    if (exact === undefined) return addPart(range, { start, end, isReverse });
+    // The stores can count that piece by themselves.
+    const rest = { ...overlapOf(range, exact), isReverse };
+    await addPart(rest, rest);
+    await addPart({ ...range, pieces: (pieces ?? []).filter((one) => one !== exact) }, { start, end, isReverse });
   }
 
   scan(
@@ -344,6 +342,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     yield* listing.pairs({
       reader,
       prefix: rows.prefix,
+      formerPrefix: formerPrefixOf(rows),
       range,
       addTo: (totals) => this.#addRange({ ...opened, range: { ...range, isReverse: false } }, selector, totals),
       async *pairs(rest, limit) {
@@ -357,7 +356,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
   async *#givingRows({ fields, range, reader, rows }: OpenRange, rest: StoredRange, selector: Selector | undefined) {
     const selection = new RowSelection(rows, range, fields);
     const reading = { reader, rows, selection, selector, shape: this.#shape };
-    for await (const page of this.#rowPages(reader, rows, rest, countedPerPage, countedPerPage)) {
+    for await (const page of rowPages(reader, rows, range, { rest, first: countedPerPage, most: countedPerPage })) {
       if (selector === undefined && page.every((row) => selection.isCertain(row))) yield page;
       else
         for (let from = 0; from < page.length; from += maxPageRows)
@@ -378,7 +377,8 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
       given,
       pagedOptions,
       options,
-      (all, _limit, { prefix }) => scanForEntries(pager.rest(prefix, all), pager.scanLimit, selector),
+      (all, _limit, known) =>
+        scanForEntries(pager.rest(known.prefix, all, formerPrefixOf(known)), pager.scanLimit, selector),
     );
     const runs = this.#entryRuns(
       reader,
@@ -387,7 +387,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
       fields,
       pager.scanLimit,
       selector,
-      pager.rest(rows.prefix, range),
+      pager.rest(rows.prefix, range, formerPrefixOf(rows)),
     );
     for await (const run of runs) for (const pair of run) yield pair;
   }
@@ -457,9 +457,11 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     checkOptions(call, options, this.#source.options);
     const known = this.#source.knownIndexes?.get(this.#knownAs);
     const isLikeKnown = known?.rows.kinds.length === fields.length && known.rows.canHold(fields);
-    const unique = isLikeKnown && known.rows.index.unique ? known.rows : undefined;
+    const isUnique = isLikeKnown && known.rows.index.unique && this.#readsStored(known.rows, bounds);
+    const unique = isUnique ? known.rows : undefined;
+    const fieldsIn = (rows: IndexRows) => checkedFields(rows, this.#shape, call, fields);
     if (known !== undefined && unique?.variantOf(fields) === '') {
-      const key = unique.keyOf(checkedFields(unique, call, fields));
+      const key = unique.keyOf(fieldsIn(unique));
       const limits = options as ReadOptions | undefined;
       const latest = unique.fits({ key }) ? await this.#source.latest?.(known, key, fields, limits) : undefined;
       if (latest !== undefined) return latest.pair;
@@ -470,19 +472,41 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
         : undefined;
     const reader = await this.#source.reader({ ...options }, planned?.first);
     // A hit needs no look at the catalog: the rows of a dropped unique index are gone before `dropIndex` resolves, and before a namesake is built.
-    const hit = unique && (await uniqueEntry(reader, unique, this.#shape, call, fields));
+    const hit = unique && (await uniqueEntry(reader, unique, this.#shape, fieldsIn(unique)));
     if (hit !== undefined) return hit;
-    const rows = await this.#readyIndex(reader);
-    const range = await rowRange(reader, rows, this.#shape as CollectionShape<unknown, Key>, bounds, false, call);
+    const { range, rows } = await this.#rangeIn(reader, await this.#readyIndex(reader), bounds, false, call);
     const { id, name, on } = rows.index;
     if (fields.length < on.length) {
       throw invalid(`${call}: index ${shown(name)} has the fields ${shown(on)}, got ${shown(given)}; scan takes fewer`);
     }
     if (id === unique?.index.id || !rows.fits({ key: range.start })) return undefined;
-    if (rows.index.unique && ownRowsOf(reader.ownWrites, rows) === undefined)
-      return uniqueEntry(reader, rows, this.#shape, call, fields);
+    if (rows.index.unique && (range.derived ?? ownRowsOf(reader.ownWrites, rows)) === undefined)
+      return uniqueEntry(reader, rows, this.#shape, fieldsIn(rows));
     for await (const run of this.#entryRuns(reader, rows, range, fields, 1)) for (const pair of run) return pair;
     return undefined;
+  }
+
+  /** Whether a lookup is known to read the stored rows, and not to work rows out from the entries. */
+  #readsStored(rows: IndexRows, bounds: IndexRange<Key>): boolean {
+    return isAnsweredByRows(rows, this.#shape as CollectionShape<unknown, unknown>, bounds) || isTooLargeToRead(rows);
+  }
+
+  /** The rows that a lookup reads, and their range. */
+  async #rangeIn(
+    reader: PairReader,
+    stored: IndexRows,
+    bounds: IndexRange<Key>,
+    isReverse: boolean,
+    prefixField: string,
+  ) {
+    const shape = this.#shape as CollectionShape<unknown, Key>;
+    if (!this.#readsStored(stored, bounds)) {
+      const rows = new IndexRows(stored.collection, stored.index, true);
+      const range = await rowRange(reader, rows, shape, bounds, isReverse, prefixField);
+      const derived = await derivedRows(reader, shape as CollectionShape<unknown, unknown>, rows, range);
+      if (derived !== undefined) return { rows, range: { ...range, derived } };
+    }
+    return { rows: stored, range: await rowRange(reader, stored, shape, bounds, isReverse, prefixField) };
   }
 
   /** The index in a snapshot. A catalog that the client has read before is not decoded again. */
@@ -509,12 +533,12 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     firstOf: (range: StoredRange, rows: IndexRows) => FirstScan,
   ) {
     const rows = this.#source.knownIndexes?.get(this.#knownAs)?.rows;
-    if (rows === undefined) return undefined;
+    if (rows === undefined || !this.#readsStored(rows, bounds)) return undefined;
     try {
       const shape = this.#shape as CollectionShape<unknown, Key>;
       const range = await rowRange(noSnapshot, rows, shape, bounds, isReverse, prefixField);
       const { pairs, range: scanned } = firstOf(range, rows);
-      const { end, start, withEntries } = scanned;
+      const { end, start, withEntries } = likelyPartOf(range, scanned as StoredRange);
       return { rows, range, first: { pairs, range: { start, end, isReverse, withEntries, withCatalog: true } } };
     } catch (error) {
       if (error instanceof TransactionError) return undefined;
@@ -545,10 +569,9 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
       this.#source.knownIndexes &&
       (await this.#plan(asked, isReverse, prefixField, (all, known) => firstOf(all, limit, known)));
     const reader = await this.#source.reader(limits, planned?.first);
-    const rows = await this.#readyIndex(reader);
-    const shape = this.#shape as CollectionShape<unknown, Key>;
-    const range =
-      planned?.rows === rows ? planned.range : await rowRange(reader, rows, shape, asked, isReverse, prefixField);
+    const stored = await this.#readyIndex(reader);
+    const { range, rows } =
+      planned?.rows === stored ? planned : await this.#rangeIn(reader, stored, asked, isReverse, prefixField);
     return { fields: wholeFieldsOf(asked), limit, range, reader, rows, signal: limits.signal };
   }
 
@@ -566,57 +589,14 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     const budget = { left: limit };
     const first = scanForEntries(rest, limit, selector);
     const reading = { reader, rows, selection: new RowSelection(rows, range, fields), selector, shape: this.#shape };
-    for await (const page of this.#rowPages(reader, rows, first.range, first.pairs, maxPageRows)) {
+    for await (const page of rowPages(reader, rows, range, {
+      rest: first.range,
+      first: first.pairs,
+      most: maxPageRows,
+    })) {
       range.inspect?.(page);
       yield within(budget, await entriesOfRows(reading, page));
       if (budget.left === 0) return;
     }
-  }
-
-  /** The rows of a range, with those of a transaction's own writes in their places. */
-  #rowPages(
-    reader: PairReader,
-    rows: IndexRows,
-    range: StoredRange,
-    first: number,
-    most: number,
-  ): AsyncGenerator<readonly FoundRow[]> {
-    const own = ownRowsOf(reader.ownWrites, rows);
-    return own === undefined
-      ? pagesOf(reader, range, first, most)
-      : this.#withOwnRows(reader, rows, own, range, first, most);
-  }
-
-  async *#withOwnRows(
-    reader: PairReader,
-    rows: IndexRows,
-    own: OwnRows,
-    range: StoredRange,
-    first: number,
-    most: number,
-  ) {
-    // Until the commit refuses that, an own entry may share a row of a unique index with a stored one.
-    const order = (left: FoundRow, right: FoundRow) =>
-      (compareKeys(left.key, right.key) || compareKeys(rows.entryKeyOf(left.value), rows.entryKeyOf(right.value))) *
-      (range.isReverse ? -1 : 1);
-    const ownRows = own.within(range);
-    let next = ownRows.next().value;
-    const merged: FoundRow[] = [];
-    /** Yields the full pages that the own rows before `bound` make. */
-    function* upTo(bound: FoundRow | undefined): Generator<FoundRow[]> {
-      for (; next !== undefined && (bound === undefined || order(next, bound) < 0); next = ownRows.next().value) {
-        if (merged.push(next) >= first) yield merged.splice(0);
-      }
-    }
-    // Rows wait here while the caller works, and entries that had come with them could expire meanwhile.
-    for await (const page of pagesOf(reader, { ...range, withEntries: undefined }, first, most)) {
-      for (const row of page) {
-        yield* upTo(row);
-        if (!own.hasWritten(rows.entryKeyOf(row.value))) merged.push(row);
-      }
-      yield merged.splice(0);
-    }
-    yield* upTo(undefined);
-    yield merged;
   }
 }

@@ -4,7 +4,7 @@
 //   1. Every region of the collection demands the new schema version, and the writers that were let in before have ended.
 //   2. Note the time from which on no snapshot has a retired index. Its rows are left to `retired-rows.ts`.
 //   3. Delete the rows of the other dropped indexes.
-//   4. Backfill a new index, some entries at a time. The last step marks the index ready.
+//   4. Backfill a new index, some entries at a time. The last step marks the index ready, and drops the one that it rebuilds.
 //
 // The record stays until the rows of the retired indexes are gone, since the garbage collection finds them by it.
 import type { Runtime } from '@flotilla/runtime';
@@ -15,6 +15,7 @@ import {
   catalogLimits,
   type IndexCatalog,
   IndexRows,
+  isRebuild,
   type SchemaChange,
   type StoredIndex,
 } from '@flotilla/txn-format';
@@ -27,6 +28,7 @@ import {
   ReadBudgetError,
   type SchemaState,
 } from './confined-collection.ts';
+import { withNextRebuild, withoutRepaired } from './index-rebuild.ts';
 
 /** What a step changes. */
 interface Outcome {
@@ -78,7 +80,8 @@ export function nextStepOf({ catalog, change }: Pick<SchemaState, 'catalog' | 'c
   if (retired.some(({ since }) => since === undefined)) return { type: 'retire' };
   const indexId = dropped.find((id) => !retired.some((one) => one.id === id));
   if (indexId !== undefined) return { type: 'deleteRows', indexId };
-  const index = indexes.find(({ isReady }) => !isReady);
+  // Somebody waits for a new index, and nobody for a rebuild.
+  const index = indexes.find((one) => !one.isReady && !isRebuild(one)) ?? indexes.find(isRebuild);
   if (index === undefined) return dropped.length > 0 ? undefined : { type: 'end' };
   return { type: 'backfill', index, from: change.backfill?.indexId === index.id ? change.backfill : undefined };
 }
@@ -127,13 +130,25 @@ export class SchemaChangeRunner {
     });
   }
 
+  /** Begins the rebuild that is due, unless other work is under way. Any runner may take the next step. */
+  beginRebuild(): Promise<void> {
+    return this.#commit(async (state, tx) => {
+      if (nextStepOf(state) !== undefined) return undefined;
+      const repaired = await withoutRepaired(state.catalog, this.#collection.name, tx);
+      const catalog = withNextRebuild(repaired, tx.nextSchemaVersion);
+      if (catalog === state.catalog && catalog.indexes.every(({ isReady }) => isReady)) return undefined;
+      // A client of release 0.8 takes an index with rows 4 for ready, and so may have deleted the record of its build.
+      return { catalog, change: { runner: 0, enforcedVersion: '0' } };
+    });
+  }
+
   /** Takes the step that follows a state which was just read. Resolves with false if there is none, or another runner is at work. */
-  async advance(state: SchemaState): Promise<boolean> {
+  async advance(state: SchemaState, { takesOver = false } = {}): Promise<boolean> {
     const { catalog, change, changedAt } = state;
     const step = nextStepOf(state);
     if (change === undefined || step === undefined) return false;
     const hasRunOut = this.#watch.look(String(changedAt), leaseMs) || this.#collection.hasDeadRunner(changedAt);
-    if (!hasRunOut && change.runner !== 0 && change.runner !== this.#id) return false;
+    if (!takesOver && !hasRunOut && change.runner !== 0 && change.runner !== this.#id) return false;
     if (step.type === 'enforce') await this.#enforce(catalog.generation);
     else if (step.type === 'retire') await this.#retire();
     else if (step.type === 'deleteRows') await this.#deleteRows(step.indexId);
@@ -212,7 +227,8 @@ export class SchemaChangeRunner {
       });
       if (isCommitted) done += examined;
     }
-    if (goesOn) await this.#commit(async (state) => (isCurrent(state) ? progressOf(state, index, run) : undefined));
+    if (!goesOn) return;
+    await this.#commit(async (state, tx) => (isCurrent(state) ? progressOf(state, index, run, tx) : undefined));
   }
 
   /** As `#commit`. Resolves with false if the step has read too much, and is to be taken again with fewer entries. */
@@ -234,9 +250,13 @@ export class SchemaChangeRunner {
   }
 
   #failure({ catalog }: SchemaState, index: StoredIndex, failure: BuildFailure, tx: ConfinedTransaction): Outcome {
-    const failures = [...catalog.failures, failure].slice(-catalogLimits.failures);
-    const rest = without(catalog, index, tx.nextSchemaVersion);
-    return { catalog: { ...rest, failures } };
+    // The index that was to be rebuilt stays as it is.
+    const noted = { ...failure, id: index.replaces ?? index.id };
+    const failures = [...catalog.failures, noted].slice(-catalogLimits.failures);
+    const rest = { ...without(catalog, index, tx.nextSchemaVersion), failures };
+    // A further failure would push one out, whose rebuild would then begin again at once.
+    const goesOn = isRebuild(index) && failures.length < catalogLimits.failures;
+    return { catalog: goesOn ? withNextRebuild(rest, tx.nextSchemaVersion) : rest };
   }
 
   /** Runs a step's transaction. The last step deletes the record of the schema change. */
@@ -258,10 +278,17 @@ export class SchemaChangeRunner {
 }
 
 /** What a step changes that has written the rows of some entries. */
-function progressOf({ catalog }: SchemaState, { id }: StoredIndex, found: Finding): Outcome {
+function progressOf({ catalog }: SchemaState, { id }: StoredIndex, found: Finding, tx: ConfinedTransaction): Outcome {
+  const { next, traits } = found;
+  const change = next === undefined ? { runner: 0, backfill: undefined } : { backfill: next };
+  if (next !== undefined && traits === undefined) return { change };
   const index = catalog.indexes.find((one) => one.id === id) as StoredIndex;
-  const change = found.next === undefined ? { runner: 0, backfill: undefined } : { backfill: found.next };
-  if (found.next !== undefined) return { change };
-  const built = { ...index, isReady: true };
-  return { catalog: { ...catalog, indexes: catalog.indexes.map((one) => (one === index ? built : one)) }, change };
+  const built = { ...index, ...traits, isReady: next === undefined };
+  const indexes = catalog.indexes.map((one) => (one === index ? built : one));
+  const old = built.isReady ? indexes.find((one) => one.id === index.replaces) : undefined;
+  if (old === undefined) return { catalog: { ...catalog, indexes }, change };
+  // The index keeps its place in the list.
+  const swapped = indexes.flatMap((one) => (one === old ? [built] : one === built ? [] : [one]));
+  const rest = without({ ...catalog, indexes: swapped }, old, tx.nextSchemaVersion);
+  return { catalog: withNextRebuild(rest, tx.nextSchemaVersion), change };
 }

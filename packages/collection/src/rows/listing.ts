@@ -21,6 +21,8 @@ export interface ListSource {
   readonly reader: PairReader;
   /** All keys of the range begin with this. */
   readonly prefix: Uint8Array;
+  /** The prefix before a rebuild of the index, whose cursors still lead on. */
+  readonly formerPrefix?: Uint8Array | undefined;
   readonly range: StoredRange;
   /** Adds all entries of the range. */
   addTo(accumulation: Accumulation): Promise<void>;
@@ -96,7 +98,7 @@ export class Listing<Value, Key> {
   }
 
   async *#inRangeOrder(source: ListSource): AsyncGenerator<PlacedPair> {
-    const rest = this.#pager.rest(source.prefix, source.range);
+    const rest = this.#pager.rest(source.prefix, source.range, source.formerPrefix);
     const counted = new Accumulation(this.#shape, countOnly, this.#where);
     const [beyond] = await Promise.all([
       this.#offset === 0 ? rest : behindOffset(source, rest, this.#offset),

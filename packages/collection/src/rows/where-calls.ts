@@ -1,5 +1,5 @@
 // The types of `where` and `aggregate`, by which a path that the values lack, or a value of another type, does not compile.
-import type { Comparable, IndexPart, OrderedTemporal, TuplePart } from '@flotilla/txn-format';
+import type { Comparable, OrderedTemporal, TuplePart } from '@flotilla/txn-format';
 import type { Compared, OfElements, Operator, Widened } from './operators.ts';
 import type { Spelled, Steps } from './path.ts';
 
@@ -62,7 +62,7 @@ type PartAt<Value, Path> = PartOf<FieldAt<Shown<Value>, Path>>;
 /** What an index holds of the field at a path. */
 export type IndexedPart<Value, Path, IsEach> = Extract<
   IsEach extends true ? ElementPartAt<Value, Path> : PartAt<Value, Path>,
-  IndexPart
+  Comparable
 >;
 
 type TimeObject = Date | (OrderedTemporal & { readonly [Symbol.toStringTag]: `Temporal.${DatedName}` });

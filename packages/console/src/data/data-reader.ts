@@ -1,17 +1,7 @@
 import { KeySpace, type Pair, type RawClient, rawKeyPrefix } from '@flotilla/client';
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import {
-  clusterKeyOf,
-  type Entry,
-  fieldOfText,
-  indexFieldsOf,
-  orderOfTexts,
-  path,
-  structuredText,
-  textOfField,
-  tupleTextOf,
-} from '@flotilla/transaction';
+import { clusterKeyOf, type Entry, orderOfTexts, path, structuredText, tupleTextOf } from '@flotilla/transaction';
 import type { DataPage, DataRegion, DataValue, EntryFacts, PairView } from '../api/data.ts';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { fieldsOf, listedFieldsOf } from './document-fields.ts';
@@ -76,23 +66,13 @@ async function readByIndex(
   index: string,
   selection: EntrySelection,
 ): Promise<Omit<DataPage, 'isEditable'>> {
-  const { after, fields, last, reverse } = selection;
-  const { info, range } = await lookupOf(collection, index, fields);
-  // With an option such as `each`, an entry does not tell which of its rows the page has ended at.
-  const needsCursor = reverse || info?.fields !== undefined;
-  const { cursor, entries } = await collection.by(index).page({
-    ...range,
-    reverse,
-    ...whereOf(selection),
-    cursor: needsCursor ? last[0] : undefined,
-    after: needsCursor || last.length === 0 ? undefined : [...last.map(fieldOfText), after],
-    limit: pairsOfPage,
-  });
+  const { fields, last, reverse } = selection;
+  const { range } = await lookupOf(collection, index, fields);
+  const { cursor, entries } = await collection
+    .by(index)
+    .page({ ...range, reverse, ...whereOf(selection), cursor: last[0], limit: pairsOfPage });
   const page = await pageOf(entries, listedFactsOf);
-  const lastEntry = entries.at(-1);
-  if (cursor === undefined || lastEntry === undefined) return page;
-  const end = needsCursor ? [cursor] : indexFieldsOf(info?.on ?? [], lastEntry.value)?.map(textOfField);
-  return { ...page, hasMore: true, last: end ?? [] };
+  return cursor === undefined ? page : { ...page, hasMore: true, last: [cursor] };
 }
 
 /** The whole value of a collection's key, with its version and expiry. */

@@ -42,7 +42,6 @@ export {
   MemoryEngine,
   type MemoryIntegrity,
   MemoryLogDisk,
-  markIndexKinds,
   NodeLogDisk,
   openClassicLevelEngine,
   putApplyState,

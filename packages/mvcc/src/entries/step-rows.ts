@@ -11,6 +11,7 @@ import {
   indexedEntry,
   maxTimestamp,
   type Row,
+  unnotedTraitsOf,
 } from '@flotilla/txn-format';
 import type { HeldKeys } from '../latches.ts';
 import type { KeyRecords } from '../records/key-records.ts';
@@ -68,6 +69,11 @@ export class StepRows {
       if (next !== undefined && rows.arrayFieldsOf(next).length > 0) return 'transaction';
       const changed: ChangedRows = { removed: [], added: [] };
       addChangedRows(changed, rows, change);
+      if (unnotedTraitsOf(rows, changed.added) !== undefined) {
+        // The transaction notes them in the catalog.
+        this.#scope.forgetIndexes(name);
+        return 'transaction';
+      }
       const written = changed.removed.length + changed.added.length;
       if (!this.#spend(written * replacedBytes)) return tooMuch;
       const obstacle = this.#add(writes, rows, changed.removed, false) ?? this.#add(writes, rows, changed.added, true);

@@ -1,8 +1,9 @@
 // A client of release 0.4 cannot keep the rows of an index that has a kind. It finds a stand-in for such an index in the catalog, and
 // `standInVersion` as the schema version (see `index-catalog.ts` of `txn-format`). So a store knows such a client by that version in
-// a write of an entry or a step of a schema change, and by the missing format in a catalog that it writes.
+// a write of an entry or a step of a schema change, and by the missing format in a catalog that it writes. A client of release 0.8 does not see
+// the indexes that a catalog hides, and so must not replace such a catalog.
 import { errorpb } from '@flotilla/protocol';
-import { decodeCatalog, hasCatalogFormat } from '@flotilla/txn-format';
+import { catalogFormatOf, decodeCatalog, hidesIndexes } from '@flotilla/txn-format';
 
 /** The refusal of such a client; `undefined` if it can keep all indexes of this stored catalog. */
 export function olderClientRefusal(collection: string, catalog: Uint8Array | undefined): errorpb.Error | undefined {
@@ -19,5 +20,9 @@ export function olderCatalogRefusal(
   stored: Uint8Array | undefined,
   written: Uint8Array,
 ): errorpb.Error | undefined {
-  return hasCatalogFormat(written) ? undefined : olderClientRefusal(collection, stored);
+  const format = catalogFormatOf(written);
+  if (format >= 3 || stored === undefined) return undefined;
+  if (!hidesIndexes(stored)) return format === 1 ? olderClientRefusal(collection, stored) : undefined;
+  const message = `collection ${JSON.stringify(collection)} has an index that needs release 0.9 or is being built by it, so this version of the client cannot change its indexes; upgrade the client`;
+  return errorpb.Error.create({ message, invalidRequest: { field: 'index_rows', reason: message } });
 }

@@ -1,6 +1,8 @@
 // The `RegionRecord` in which a region that begins in the middle of a collection keeps a copy of that collection's schema:
 //
-//   version of the region (8 bytes)   cluster id (8)   schema version (8)   whether there are indexes (1)   collection prefix
+//   version of the region (8 bytes)   cluster id (8)   schema version (8)   indexes (1)   collection prefix
+//
+// The byte for the indexes is 0 without any, 2 if one has rows 4, and otherwise 1.
 //
 // With the cluster's id, the record counts as missing after a restore too.
 //
@@ -15,6 +17,8 @@ export interface Schema {
   readonly version: bigint;
   /** Without indexes, a writer that keeps none passes too. */
   readonly hasIndexes: boolean;
+  /** Whether an index has rows 4, so that the writes of release 0.8 have to be checked. */
+  readonly hasCurrentRows: boolean;
 }
 
 const record = new RegionRecord({ family: 'default', suffix: Buffer.of(0, 0xff), versionAt: 0 });
@@ -27,7 +31,12 @@ export function readSchema(view: RegionView, clusterId: number, prefix: string):
   const { content, state } = record.read(view);
   if (state !== 'current' || content.toString('latin1', prefixAt) !== prefix) return undefined;
   if (content.readDoubleBE() !== clusterId) return undefined;
-  return { version: content.readBigUInt64BE(schemaVersionAt), hasIndexes: content[hasIndexesAt] === 1 };
+  const indexes = content[hasIndexesAt];
+  return {
+    version: content.readBigUInt64BE(schemaVersionAt),
+    hasIndexes: indexes !== 0,
+    hasCurrentRows: indexes === 2,
+  };
 }
 
 /** Adds the change that records a schema, unless the record says so already or the region has no room for one. */
@@ -42,7 +51,7 @@ export function recordSchema(
   const content = Buffer.allocUnsafe(prefixAt + prefix.length);
   content.writeDoubleBE(clusterId);
   content.writeBigUInt64BE(schema.version, schemaVersionAt);
-  content[hasIndexesAt] = schema.hasIndexes ? 1 : 0;
+  content[hasIndexesAt] = schema.hasCurrentRows ? 2 : Number(schema.hasIndexes);
   content.write(prefix, prefixAt, 'latin1');
   const change = record.changeTo(view, content);
   if (change !== undefined) changes.list.push(change);

@@ -9,8 +9,9 @@ import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, entriesPrefix, indexJobsPrefix, keyText, successorOf } from '@flotilla/region';
 import {
   clusterKeyOf,
+  currentWriterFlag,
   decodeCatalog,
-  hasIndexKinds,
+  hasCurrentRows,
   IndexRows,
   indexMismatch,
   standInVersion,
@@ -21,6 +22,7 @@ import { KeyRecords } from '../records/key-records.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
+import { FormerWrites } from './former-writes.ts';
 import { olderCatalogRefusal, olderClientRefusal } from './older-clients.ts';
 import { readSchema, recordSchema, type Schema } from './schema-record.ts';
 
@@ -31,8 +33,6 @@ export interface CatalogSource {
   read(key: Uint8Array): Promise<Uint8Array | undefined>;
   /** Hears that there may be unfinished work on indexes. */
   noteWork(): void;
-  /** Makes release 0.4 refuse the store's database from now on, since it would keep no rows for an index that has a kind. */
-  markIndexKinds?(): Promise<void>;
   close(): void;
 }
 
@@ -57,7 +57,7 @@ interface RegionSchemas {
 /** A leader that has met more collections forgets their schemas, and reads them again. */
 const maxSchemas = 4_096;
 /** A leader does not keep the indexes of a larger catalog in memory, and leaves their rows to transactions. */
-const maxKeptCatalogBytes = 8 * 1024;
+const maxKeptCatalogBytes = 12 * 1024;
 const entriesText = keyText(entriesPrefix);
 const jobsText = keyText(indexJobsPrefix);
 
@@ -71,22 +71,24 @@ export class SchemaVersions {
   readonly source: CatalogSource | undefined;
   readonly #steps: RegionSteps;
   readonly #regions = new WeakMap<LeaderMemory, RegionSchemas>();
-  #isMarked = false;
+  readonly #formerWrites: FormerWrites;
 
   /** A store without a source has all catalogs in its own database. */
   constructor(steps: RegionSteps, source: CatalogSource | undefined) {
     this.#steps = steps;
     this.source = source;
+    this.#formerWrites = new FormerWrites(steps.runtime.clock);
   }
 
   /** `name` is the `keyText` of a key for which `isEntryKey` holds. Sets `scope.awaited` where the answer is provisional. */
-  refusalOf(name: string, schemaVersion: bigint, view: RegionView, scope: RequestScope): Refusal {
+  refusalOf(name: string, named: bigint, view: RegionView, scope: RequestScope): Refusal {
     const prefix = prefixOf(name);
     if (prefix === '') {
       if (name.startsWith(jobsText)) this.onIndexWork();
       return undefined;
     }
     const schema = this.#schemasOf(view).known.get(prefix) ?? this.#load(prefix, view, scope);
+    const schemaVersion = named >= currentWriterFlag && named !== schema?.version ? named - currentWriterFlag : named;
     if (schema === undefined || schemaVersion > schema.version || isOlderClient(schemaVersion, schema)) {
       scope.awaited = (context) => this.raise(context, prefix, schemaVersion);
       return schemaUnknown;
@@ -95,25 +97,49 @@ export class SchemaVersions {
     return isKept ? undefined : mismatchOf(prefix);
   }
 
+  /** As `refusalOf`, for a prewrite, whose rows the client has worked out. `after` is the entry's new value. */
+  prewriteRefusal(
+    records: KeyRecords,
+    after: Uint8Array | undefined,
+    named: bigint,
+    view: RegionView,
+    scope: RequestScope,
+  ): Refusal {
+    const refusal = this.refusalOf(records.name, named, view, scope);
+    if (refusal !== undefined || named === 0n || named >= currentWriterFlag) return refusal;
+    const prefix = prefixOf(records.name);
+    if (this.#schemasOf(view).known.get(prefix)?.hasCurrentRows !== true) return undefined;
+    const collection = collectionOf(prefix);
+    const write = { key: records.key, before: storedIn(records)?.value, after };
+    const verdict = this.#formerWrites.refusalOf(collection, named, write);
+    if (verdict !== 'unknown') return verdict;
+    const note = (catalog: Uint8Array | undefined) => void this.#formerWrites.note(collection, named, catalog);
+    if (this.#hasCatalog(prefix, view)) {
+      note(catalogIn(view, scope, prefix));
+      const checked = this.#formerWrites.refusalOf(collection, named, write);
+      return checked === 'unknown' ? schemaUnknown : checked;
+    }
+    scope.awaited = () => (this.source as CatalogSource).read(catalogKeyOf(prefix)).then(note, () => schemaUnknown);
+    return schemaUnknown;
+  }
+
+  /** Has the catalog of an entry's collection read again, since it may have noted traits of rows. */
+  forgetIndexes(name: string, view: RegionView): void {
+    this.#schemasOf(view).known.delete(prefixOf(name));
+  }
+
   /** The indexes of the schema by which `refusalOf` has judged a key in this turn; `undefined` if the leader does not have them. */
   indexesOf(name: string, view: RegionView): readonly IndexRows[] | undefined {
     return this.#schemasOf(view).known.get(prefixOf(name))?.indexes;
   }
 
-  /** The refusal of a write to a catalog that would spoil its indexes. Any other key passes. Sets `scope.awaited` as `refusalOf` does. */
-  catalogRefusal(records: KeyRecords, value: Uint8Array, scope: RequestScope): Refusal {
+  /** The refusal of a write to a catalog that would spoil its indexes. Any other key passes. */
+  catalogRefusal(records: KeyRecords, value: Uint8Array): Refusal {
     const { name } = records;
     if (!name.endsWith('\xfe') || !name.startsWith(entriesText) || name.includes('\xff', entriesText.length)) {
       return undefined;
     }
-    const refusal = olderCatalogRefusal(collectionOf(name), storedIn(records)?.value, value);
-    if (refusal !== undefined || this.#isMarked || !hasIndexKinds(decodeCatalog(value))) return refusal;
-    scope.awaited = async () => {
-      await this.source?.markIndexKinds?.();
-      this.#isMarked = true;
-      return undefined;
-    };
-    return schemaUnknown;
+    return olderCatalogRefusal(collectionOf(name), storedIn(records)?.value, value);
   }
 
   /** Tells the source that there may be unfinished work on indexes. */
@@ -230,7 +256,7 @@ function isOlderClient(schemaVersion: bigint, { version }: Schema): boolean {
 
 function schemaOf(catalog: Uint8Array | undefined): Schema {
   const { generation, indexes } = decodeCatalog(catalog);
-  return { version: BigInt(generation), hasIndexes: indexes.length > 0 };
+  return { version: BigInt(generation), hasIndexes: indexes.length > 0, hasCurrentRows: indexes.some(hasCurrentRows) };
 }
 
 function schemaWithIndexes(prefix: string, catalog: Uint8Array | undefined): KnownSchema {

@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { isShortlyBefore, laterOf } from '@flotilla/txn-format';
+import { isShortlyBefore, laterOf, mismatchField } from '@flotilla/txn-format';
 import { commitTimestampOf } from '../commit-timestamp.ts';
 import { collectedError, conflictError, lockedError, maxKeyErrors, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
@@ -77,10 +77,11 @@ export function prewrite(request: kvrpcpb.PrewriteRequest, scope: RequestScope, 
     if (!records.isEntry || mutation.op === Op.Lock) continue;
     const refusal = mutation.op === Op.Put ? scope.catalogRefusal(records, mutation.value) : undefined;
     if (refusal !== undefined) return ordinary(kvrpcpb.PrewriteResponse.create({ regionError: refusal }));
-    const regionError = scope.indexRefusal(records.name, mutation.indexGeneration ?? 0n);
+    const value = mutation.op === Op.Put ? mutation.value : undefined;
+    const regionError = scope.prewriteRefusal(records, value, mutation.indexGeneration ?? 0n);
     if (regionError === undefined) continue;
     const { invalidRequest, message: abort } = regionError;
-    if (invalidRequest === undefined) return ordinary(kvrpcpb.PrewriteResponse.create({ regionError }));
+    if (invalidRequest?.field !== mismatchField) return ordinary(kvrpcpb.PrewriteResponse.create({ regionError }));
     // Clients of earlier versions show the text of a key's error, but take a region's refusal of a prewrite for a conflict.
     const error = kvrpcpb.KeyError.create({ abort, indexedCollection: invalidRequest.reason });
     return ordinary(kvrpcpb.PrewriteResponse.create({ errors: [error] }));

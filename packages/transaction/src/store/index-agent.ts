@@ -1,6 +1,6 @@
 import type { LocalStore } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
-import { type Engine, markIndexKinds } from '@flotilla/engine';
+import { type ConfinedDependencies, rebuildIndexes } from '@flotilla/collection';
 import type { CatalogSource } from '@flotilla/mvcc';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { indexJobsPrefix, overlap, prefixEnd, successorOf } from '@flotilla/region';
@@ -12,7 +12,6 @@ import { AbandonedChanges, lookAfterMs } from './abandoned-changes.ts';
 
 type AgentOptions = Pick<ClusterReach, 'channels' | 'runtime' | 'schedulerClient'> & {
   readonly localStore?: (() => LocalStore) | undefined;
-  readonly kvEngine?: Engine | undefined;
 };
 
 type LocalScan = (request: kvrpcpb.ScanRequest) => Promise<kvrpcpb.ScanResponse>;
@@ -20,6 +19,7 @@ type LocalScan = (request: kvrpcpb.ScanRequest) => Promise<kvrpcpb.ScanResponse>
 /** What the agent needs once it asks other regions. */
 interface Opened {
   readonly transactions: TransactionRunner<Uint8Array>;
+  readonly deps: ConfinedDependencies;
   readonly changes: AbandonedChanges;
 }
 
@@ -34,7 +34,8 @@ const noUpkeep: IndexUpkeep = { addRows: () => undefined, learnFrom: async () =>
 
 /**
  * A store as a client of indexes. It reads catalogs for its leaders, and finishes the schema changes whose callers have gone. A store
- * looks after the schema changes that are recorded in the regions that it leads, when it begins to lead and when one is written.
+ * looks after the schema changes that are recorded in the regions that it leads, when it begins to lead and when one is written. When it begins to lead, it
+ * also begins the rebuilds of indexes, or waits until all nodes are upgraded and begins them then.
  */
 export class IndexAgent implements CatalogSource {
   readonly #options: AgentOptions;
@@ -49,6 +50,7 @@ export class IndexAgent implements CatalogSource {
   #timer: TimerHandle | undefined;
   #isLooking = false;
   #isDue = false;
+  #sweep: 'due' | 'running' | 'done' = 'due';
 
   constructor(options: AgentOptions, scanLocally: LocalScan) {
     this.#options = options;
@@ -80,11 +82,6 @@ export class IndexAgent implements CatalogSource {
     }
   }
 
-  async markIndexKinds(): Promise<void> {
-    const { kvEngine } = this.#options;
-    if (kvEngine !== undefined) await markIndexKinds(kvEngine);
-  }
-
   /** Takes in the store's regions as they are now. */
   noteRegions(regions: readonly flotillapb.RegionStatus[]): void {
     const { channels, localStore } = this.#options;
@@ -101,6 +98,7 @@ export class IndexAgent implements CatalogSource {
     if (leadership === this.#leadership) return;
     this.#leadership = leadership;
     if (led.length === 0) this.#opened?.changes.noteLook(new Map());
+    if (led.length === 0 && this.#sweep === 'done') this.#sweep = 'due';
     this.noteWork();
   }
 
@@ -124,8 +122,8 @@ export class IndexAgent implements CatalogSource {
     const { channels, localStore, runtime, schedulerClient } = this.#options;
     const reach = { channels, localStore: localStore?.(), runtime, schedulerClient };
     const transactions = new TransactionRunner(reach, codecOf('bytes'), noUpkeep);
-    const changes = new AbandonedChanges(confinedDependenciesOf(transactions), signal);
-    this.#opened = { transactions, changes };
+    const deps = confinedDependenciesOf(transactions);
+    this.#opened = { transactions, deps, changes: new AbandonedChanges(deps, signal) };
     return this.#opened;
   }
 
@@ -133,12 +131,26 @@ export class IndexAgent implements CatalogSource {
     this.#timer = undefined;
     this.#isLooking = true;
     this.#isDue = false;
+    if (this.#sweep === 'due' && this.#led.length > 0) void this.#beginRebuilds();
     const isDone = await this.#handOverChanges().catch((error: unknown) => {
       this.#options.runtime.logger.debug('the look for schema changes has failed; trying again', { error });
       return false;
     });
     this.#isLooking = false;
     if (this.#isDue || !isDone) this.noteWork();
+  }
+
+  /** The garbage collection does the same, and so repeats what fails here for one collection. */
+  async #beginRebuilds(): Promise<void> {
+    this.#sweep = 'running';
+    let isDone = false;
+    try {
+      isDone = (await rebuildIndexes(this.#open().deps, { signal: this.#closing.signal })) !== 'notYet';
+    } catch (error) {
+      this.#options.runtime.logger.debug('the look for indexes to rebuild has failed; trying again', { error });
+    }
+    this.#sweep = isDone ? 'done' : 'due';
+    if (!isDone) this.noteWork();
   }
 
   /** Resolves with whether there are no schema changes, or only such as wait for the garbage collection. */

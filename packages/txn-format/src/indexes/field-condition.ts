@@ -1,59 +1,43 @@
-import { types } from 'node:util';
-import { fieldText, isIndexPart, type RowField, valueAt } from './index-field.ts';
+// The conditions of a partial index, as the catalog has them.
+import { valueMatcherOf } from '../rows/matcher.ts';
+import { type Field, fieldAsJson, fieldRule } from '../rows/row-work.ts';
+import { asWrittenInJson } from '../values/json-digits.ts';
+import { namesOf } from '../values/path.ts';
+import { fieldText } from './field-bytes.ts';
+import { formerFieldOf, isFormerPart, valueAt } from './index-field.ts';
 import { type FieldCondition, plainField } from './index-kind.ts';
 
-/** The condition that a value has a field at a path. Equal fields give equal conditions. */
-export function conditionOf(path: string, field: RowField): FieldCondition {
-  if (types.isDate(field)) return { path, type: 'date', text: String(field.getTime()) };
-  if (types.isUint8Array(field)) return { path, type: 'bytes', text: Buffer.from(field).toString('base64') };
-  const type = field === null ? 'null' : (typeof field as 'string' | 'number' | 'bigint' | 'boolean');
-  return { path, type, text: String(field) };
+/** Whether an entry's value meets a condition. */
+export type ConditionTest = (entry: { readonly value: unknown; readonly isJson: boolean }) => boolean;
+
+/** The condition that a value has a field at a path. */
+export function conditionOf(path: string, field: Field): FieldCondition {
+  const [type, text] = fieldAsJson(field);
+  return { path, type: type as FieldCondition['type'], text };
 }
 
-/** The inverse of `conditionOf`, for a condition for which `isCondition` holds. */
-export function fieldOfCondition({ text, type }: FieldCondition): RowField {
-  switch (type) {
-    case 'null':
-      return null;
-    case 'string':
-      return text;
-    case 'number':
-      return Number(text);
-    case 'bigint':
-      return /^-?\d+$/.test(text) ? BigInt(text) : Number.NaN;
-    case 'boolean':
-      return text === 'true';
-    case 'bytes':
-      return Buffer.from(text, 'base64');
-    case 'date':
-      return new Date(Number(text));
-  }
+/** The inverse of `conditionOf`. @throws {Error} for a condition that it cannot have given. */
+export function fieldOfCondition({ text, type }: FieldCondition): Field {
+  return fieldRule([type, text]);
 }
 
-/** Whether `conditionOf` can have given a condition. */
-export function isCondition(condition: FieldCondition): boolean {
+/** The test of rows 4, which is that of the same `where` in a query. */
+export function testOf(condition: FieldCondition): ConditionTest {
+  const matcherFor = (field: Field) => valueMatcherOf({ op: 'oneOf', path: condition.path, fields: [field] });
   const field = fieldOfCondition(condition);
-  if (field !== null && !isIndexPart(field)) return false;
-  return conditionOf(condition.path, field).text === condition.text;
+  const matches = matcherFor(field);
+  const matchesJson = typeof field === 'number' ? matcherFor(asWrittenInJson(field)) : matches;
+  return ({ isJson, value }) => (isJson ? matchesJson : matches)(value);
 }
 
-/** Makes the function that tells whether an entry's value meets a condition. */
-export function testOf(condition: FieldCondition): (value: unknown) => boolean {
-  const path = condition.path.split('.');
-  const isWanted = equalityOf([fieldOfCondition(condition)]);
-  return (value) => isWanted(valueAt(value, path));
-}
-
-/** Makes the function that tells whether what a value has at a path equals one of some fields. Null also stands for a missing field. */
-export function equalityOf(fields: readonly RowField[]): (found: unknown) => boolean {
-  const primitives = new Set<unknown>();
-  const texts = new Set<string>();
-  for (const field of fields) {
-    if (field === null || typeof field !== 'object') primitives.add(field);
-    else texts.add(fieldText(field, plainField));
-  }
-  return (found) => {
-    if (found === null || typeof found !== 'object') return primitives.has(found ?? null);
-    return texts.size > 0 && isIndexPart(found) && texts.has(fieldText(found, plainField));
+/** The test of rows 3: the whole field has the same type and the same value. */
+export function formerTestOf(condition: FieldCondition): ConditionTest {
+  const path = namesOf(condition.path);
+  const field = fieldOfCondition(condition);
+  const text = typeof field === 'object' && field !== null ? fieldText(field, plainField) : undefined;
+  return ({ isJson, value }) => {
+    const found = formerFieldOf(valueAt(value, path), isJson) ?? null;
+    if (typeof found !== 'object' || found === null) return found === field;
+    return isFormerPart(found) && fieldText(found, plainField) === text;
   };
 }

@@ -8,6 +8,10 @@
 // indexes, but must never keep rows beside such an index. So an index with a kind is stored inside a stand-in, whose name asks for an
 // upgrade and which has no rows. The catalog then has `standInVersion` in the field in which 0.4 expects the schema version, and
 // stores refuse the clients that name that version. A catalog without such an index differs from format 1 only by its number.
+//
+// Catalog format 3 adds indexes with rows 4. Such an index is known by its id, which release 0.8 keeps when it writes a catalog. So that release can use such an index, and change
+// the catalog. Where it must not look an index up or build it, the index is stored under `current`, in a record that has another name and
+// seems ready. The catalog then says `hidesIndexes`, and stores let no earlier release replace it.
 import type { errorpb } from '@flotilla/protocol';
 import { collectionPrefix, compareKeys, indexJobKey, indexJobsPrefix } from '@flotilla/region';
 import { contentOf, expiryOf, storedValue } from '../entry-value.ts';
@@ -24,12 +28,14 @@ import {
   record,
   text,
 } from '../record-rules.ts';
-import { isCondition } from './field-condition.ts';
+import { temporalNames } from '../values/kind.ts';
+import { isFieldPath } from '../values/path.ts';
+import { fieldOfCondition } from './field-condition.ts';
 import type { FieldCondition, FieldKind, IndexKind } from './index-kind.ts';
 
 /** An index as it is stored. */
 export interface StoredIndex {
-  /** The schema version that has added the index. Its rows begin with this, so that they never mix with those of an earlier namesake. */
+  /** The schema version that has added the index, or `currentIdOf` that. Its rows begin with this, so that they never mix with those of a namesake. */
   readonly id: string;
   readonly name: string;
   /** Paths with dots. */
@@ -45,6 +51,12 @@ export interface StoredIndex {
    * objects in the field with `each`. A position counts the fields, and then the conditions.
    */
   readonly arrayFields?: readonly number[] | undefined;
+  /** The id of the index with earlier rows whose place this one takes. Until this one is ready, the catalog has both. */
+  readonly replaces?: string | undefined;
+  /** For rows 4: whether a row has had a field that release 0.8 would not find. */
+  readonly hasMovedRows?: boolean | undefined;
+  /** True if `isDisplacedTime` has held for no field of a row. */
+  readonly hasOnlyUtcTexts?: boolean | undefined;
 }
 
 /** Why a build has ended without its index, for a caller who has waited while another did the work. */
@@ -139,11 +151,11 @@ export const maxCollectionNameLength = 128;
 /** The schema version that release 0.4 finds in a catalog with an index that it cannot keep. No real version is so low. */
 export const standInVersion = 1n;
 
-const catalogFormat = 2;
+const currentIdBase = 1n << 62n;
 const standInNote = 'needs release 0.5';
 
 /** The largest records that keep the rules are smaller, so a longer value is not even parsed. */
-const maxCatalogBytes = 4 * 1024 * 1024;
+const maxCatalogBytes = 8 * 1024 * 1024;
 const maxSchemaChangeBytes = 32 * 1024;
 
 /** A number in decimal that fits eight bytes. It has one spelling, because versions and ids are compared as text. */
@@ -151,15 +163,21 @@ const schemaVersion = also(text(19), (digits) => /^(0|[1-9]\d*)$/.test(digits));
 /** Has room for the longest key of a store. */
 const base64Key = text(16 * 1024);
 
-const fieldKindRule = record<FieldKind>({ each: flag, ignoreCase: flag, nulls: flag, descending: flag });
+const fieldKindRule = record<FieldKind>({
+  each: flag,
+  ignoreCase: flag,
+  nulls: flag,
+  descending: flag,
+  keyPart: optional(count),
+});
 
 const conditionRule = also(
   record<FieldCondition>({
     path: text(catalogLimits.pathLength),
-    type: oneOf('null', 'string', 'number', 'bigint', 'boolean', 'bytes', 'date'),
+    type: oneOf('null', 'string', 'number', 'bigint', 'boolean', 'bytes', 'date', ...temporalNames),
     text: text(catalogLimits.conditionLength),
   }),
-  isCondition,
+  (condition) => isFieldPath(condition.path) && fieldOfCondition(condition) !== undefined,
 );
 
 const kindRule = record<IndexKind>({
@@ -171,20 +189,28 @@ const indexRule = also(
   record<StoredIndex>({
     id: schemaVersion,
     name: text(catalogLimits.nameLength),
-    on: also(list(catalogLimits.fields, text(catalogLimits.pathLength)), (paths) => paths.length > 0),
+    on: also(
+      list(catalogLimits.fields, also(text(catalogLimits.pathLength), isFieldPath)),
+      (paths) => paths.length > 0,
+    ),
     unique: flag,
     isReady: flag,
     keys: oneOf('text', 'bytes', 'tuple'),
     kind: optional(kindRule),
     arrayFields: optional(list(catalogLimits.fields + catalogLimits.conditions, count)),
+    replaces: optional(schemaVersion),
+    hasMovedRows: optional(flag),
+    hasOnlyUtcTexts: optional(flag),
   }),
   ({ arrayFields = [], kind, on }) =>
     (kind === undefined || kind.fields.length === on.length) &&
     arrayFields.every((at) => at < on.length + (kind?.where.length ?? 0)),
 );
 
-const indexOrStandInRule: RecordRule<StoredIndex> = (json) =>
-  indexRule((json as { readonly standsFor?: unknown } | null)?.standsFor ?? json);
+const indexOrStandInRule: RecordRule<StoredIndex> = (json) => {
+  const { current, standsFor } = json as { readonly current?: unknown; readonly standsFor?: unknown };
+  return indexRule(current ?? standsFor ?? json);
+};
 
 const failureRule = record<BuildFailure>({
   id: schemaVersion,
@@ -198,7 +224,8 @@ const catalogRule = also(
   record<StoredCatalog>({
     generation: schemaVersion,
     schemaVersion: optional(schemaVersion),
-    indexes: list(catalogLimits.indexes, indexOrStandInRule),
+    // One more may be a rebuild.
+    indexes: list(catalogLimits.indexes + 1, indexOrStandInRule),
     dropped: list(catalogLimits.ids, schemaVersion),
     retired: orElse(optional(list(catalogLimits.ids, retiredRule)), undefined),
     failures: orElse(list(catalogLimits.failures, failureRule), []),
@@ -206,6 +233,7 @@ const catalogRule = also(
   ({ dropped, generation, indexes, schemaVersion = generation }) => {
     // Stores would take the node that enforces this version for a client of release 0.4, and refuse it for ever.
     if (schemaVersion === String(standInVersion)) return false;
+    if (indexes.filter((index) => !isRebuild(index)).length > catalogLimits.indexes) return false;
     const ids = [...indexes.map(({ id }) => id), ...dropped];
     return ids.length <= catalogLimits.ids && new Set(ids).size === ids.length;
   },
@@ -230,7 +258,14 @@ export function encodeCatalog(catalog: IndexCatalog): Uint8Array {
   const versions = hasIndexKinds(catalog)
     ? { generation: String(standInVersion), schemaVersion: generation }
     : { generation };
-  const stored = { format: catalogFormat, ...versions, indexes: indexes.map(withStandIn), dropped, failures };
+  const stored = {
+    format: [...indexes, ...dropped.map((id) => ({ id }))].some(hasCurrentRows) ? 3 : 2,
+    hidesIndexes: indexes.some(isHiddenFromFormer) || undefined,
+    ...versions,
+    indexes: indexes.map(asStored),
+    dropped,
+    failures,
+  };
   return storedValue(JSON.stringify(retired?.length ? { ...stored, retired } : stored), undefined);
 }
 
@@ -245,13 +280,45 @@ export function decodeCatalog(value: Uint8Array | undefined): IndexCatalog {
 }
 
 /** Whether a catalog has an index that release 0.4 cannot keep. */
-export function hasIndexKinds({ indexes }: IndexCatalog): boolean {
+function hasIndexKinds({ indexes }: IndexCatalog): boolean {
   return indexes.some(({ kind }) => kind !== undefined);
 }
 
-/** Whether a stored value names its catalog format. Release 0.4 leaves that out of each catalog that it writes. */
-export function hasCatalogFormat(value: Uint8Array): boolean {
-  return (parsed(value, maxCatalogBytes) as { readonly format?: unknown } | null | undefined)?.format !== undefined;
+/** The format of a stored catalog. Release 0.4 names none. */
+export function catalogFormatOf(value: Uint8Array): number {
+  const { format } = (parsed(value, maxCatalogBytes) ?? {}) as { readonly format?: unknown };
+  return typeof format === 'number' ? format : 1;
+}
+
+/** Whether a stored catalog has an index that release 0.8 does not see as it is. */
+export function hidesIndexes(value: Uint8Array): boolean {
+  return (parsed(value, maxCatalogBytes) as { readonly hidesIndexes?: unknown } | undefined)?.hidesIndexes === true;
+}
+
+/** The id of an index with rows 4 that a schema version adds. */
+export function currentIdOf(schemaVersion: string): string {
+  return String(BigInt(schemaVersion) + currentIdBase);
+}
+
+/** Whether an index has rows 4. */
+export function hasCurrentRows({ id }: Pick<StoredIndex, 'id'>): boolean {
+  return BigInt(id) >= currentIdBase;
+}
+
+/** Whether only rows 4 can hold an index: it has a part of the key, a name with a dot, or a condition with a Temporal value. */
+export function needsCurrentRows({ kind, on }: Pick<StoredIndex, 'kind' | 'on'>): boolean {
+  const { fields = [], where = [] } = kind ?? {};
+  const paths = [...on, ...where.map(({ path }) => path)];
+  return (
+    paths.some((path) => path.split('.').includes('')) ||
+    fields.some(({ keyPart }) => keyPart !== undefined) ||
+    where.some(({ type }) => temporalNames.some((name) => name === type))
+  );
+}
+
+/** Whether an index is being built to take the place of one with earlier rows. Users do not see it. */
+export function isRebuild({ isReady, replaces }: StoredIndex): boolean {
+  return !isReady && replaces !== undefined;
 }
 
 /** A collection's schema change as it is stored. */
@@ -286,6 +353,20 @@ export const mismatchField = 'index_generation';
 export function indexMismatch(collection: string): Pick<errorpb.Error, 'invalidRequest' | 'message'> {
   const message = `collection ${JSON.stringify(collection)} has indexes, which this version of the client cannot keep; upgrade the client`;
   return { message, invalidRequest: { field: mismatchField, reason: collection } };
+}
+
+function isHiddenFromFormer(index: StoredIndex): boolean {
+  return hasCurrentRows(index) && (!index.isReady || index.hasMovedRows === true || needsCurrentRows(index));
+}
+
+/** A client of release 0.8 keeps the rows of a hidden index like any others, as far as stores let it. */
+function asStored(index: StoredIndex): object {
+  if (!isHiddenFromFormer(index)) return withStandIn(index);
+  const { id, isReady, keys, kind, on, unique } = index;
+  const note = isReady ? 'needs release 0.9' : 'being built by release 0.9';
+  const name = `${index.name.slice(0, catalogLimits.nameLength - note.length - 3)} (${note})`;
+  const definition = needsCurrentRows(index) ? { on: [`(${note})`], unique: false } : { on, unique, kind };
+  return { ...withStandIn({ id, name, ...definition, isReady: true, keys }), current: index };
 }
 
 /** An index as the catalog has it. A stand-in has an id under which no rows lie, and a path that values do not have. */

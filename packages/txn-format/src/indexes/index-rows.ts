@@ -1,5 +1,5 @@
-// An index has a row for each entry whose value has all of the index's fields, and with `each` one for each element. A row is stored
-// like an entry:
+// An index has a row for each entry that has its first field, or in a unique index all fields, and with `each` one for each element. A row
+// is stored like an entry:
 //
 //   key     the collection's prefix for rows, the index's id (8 bytes), the fields, and unless unique, 00 and the entry's key
 //   value   the entry's key
@@ -7,26 +7,25 @@
 // The row of an entry that expires outlives it by `rowGraceMs`, since another leader with another clock may hold the row. So only a
 // row without an expiry proves that its entry exists.
 //
-// An index with a `kind` has index rows 3. Any other has index rows 2, which differ in one thing. JSON can hold half of a surrogate
+// Those are index rows 4. An index of release 0.8 or earlier has other rows until it is rebuilt. They are the same for most entries, but need
+// all fields, tell a bigint from a number, round the long integers of JSON, and have no Temporal values.
+//
+// Such an index has index rows 3 if it has a `kind`. Any other has index rows 2, which differ in one more thing. JSON can hold half of a surrogate
 // pair, and rows 2 write it as U+FFFD. So different fields can have the same key, and only their `variant` tells them apart. Where
 // another variant has the key in a unique index, a row lies at its spare key: the key, 00, and the variant in UTF-16LE. Spare keys are
 // all that rows 2 add to the rows 1 of release 0.4, which therefore need no migration.
 import { types } from 'node:util';
 import { collectionPrefix, compareKeys, indexRowsPrefix, keyOfText, keyText } from '@flotilla/region';
 import { contentStartOf, expiryOf, prefixedContent, storedKeyRest } from '../entry-value.ts';
-import { testOf } from './field-condition.ts';
-import type { StoredIndex } from './index-catalog.ts';
-import {
-  beginningText,
-  decodedContent,
-  elementsAt,
-  type FieldPath,
-  fieldText,
-  isIndexPart,
-  meetsElements,
-  type RowField,
-  valueAt,
-} from './index-field.ts';
+import { isStructured } from '../structured-content.ts';
+import { tuplePartsFrom } from '../tuple-part.ts';
+import { comparedContent } from '../values/content.ts';
+import { isComparable } from '../values/kind.ts';
+import { fieldAt, namesOf } from '../values/path.ts';
+import { beginningText, decodeField, fieldText, type RowField, type TimePlace, unordered } from './field-bytes.ts';
+import { type ConditionTest, formerTestOf, testOf } from './field-condition.ts';
+import { hasCurrentRows, type StoredIndex } from './index-catalog.ts';
+import { elementsAt, type FieldPath, formerFieldOf, isFormerPart, meetsElements, valueAt } from './index-field.ts';
 import { type FieldCondition, type FieldKind, plainField } from './index-kind.ts';
 
 /** A stored key with its stored value: an entry, or a row. */
@@ -49,7 +48,9 @@ export interface Row extends StoredPair {
 export interface IndexedEntry {
   /** As it is stored. */
   readonly key: Uint8Array;
+  /** As `comparedContent` gives it. */
   readonly value: unknown;
+  readonly isJson: boolean;
   readonly expiresAtMs: number | undefined;
 }
 
@@ -66,7 +67,8 @@ const mayBeWrittenAlike = /[\ud800-\udfff\ufffd]/;
 
 /** Decodes a stored entry. */
 export function indexedEntry({ key, value }: StoredPair): IndexedEntry {
-  return { key, value: decodedContent(value, contentStartOf(value)), expiresAtMs: expiryOf(value) };
+  const from = contentStartOf(value);
+  return { key, value: comparedContent(value, from), isJson: !isStructured(value, from), expiresAtMs: expiryOf(value) };
 }
 
 /** The prefix of the rows of an index. */
@@ -85,12 +87,18 @@ export class IndexRows {
   readonly kinds: readonly FieldKind[];
   /** The position of the field with `each`, or -1. */
   readonly eachAt: number;
+  /** Whether the rows are rows 4. */
+  readonly isCurrent: boolean;
+  readonly #hasVariants: boolean;
   readonly #prefixText: string;
   readonly #entriesPrefix: Uint8Array;
   readonly #paths: readonly FieldPath[];
-  readonly #conditions: readonly ((value: unknown) => boolean)[];
+  readonly #conditions: readonly ConditionTest[];
 
-  constructor(collection: string, index: StoredIndex) {
+  /** `isCurrent` may ask for other rows than those that the index has stored. */
+  constructor(collection: string, index: StoredIndex, isCurrent: boolean = hasCurrentRows(index)) {
+    this.isCurrent = isCurrent;
+    this.#hasVariants = !isCurrent && index.kind === undefined;
     this.collection = collection;
     this.index = index;
     this.prefix = rowsPrefixOf(collection, index.id);
@@ -98,8 +106,8 @@ export class IndexRows {
     this.eachAt = this.kinds.findIndex(({ each }) => each);
     this.#prefixText = keyText(this.prefix);
     this.#entriesPrefix = collectionPrefix(collection);
-    this.#paths = index.on.map((path) => path.split('.'));
-    this.#conditions = index.kind?.where.map(testOf) ?? [];
+    this.#paths = index.on.map(namesOf);
+    this.#conditions = index.kind?.where.map(isCurrent ? testOf : formerTestOf) ?? [];
   }
 
   /**
@@ -117,17 +125,38 @@ export class IndexRows {
   }
 
   /** The fields of an entry, with null for the one with `each`; `undefined` if the entry has no row. */
-  fieldsOf({ value }: IndexedEntry): RowField[] | undefined {
+  fieldsOf(entry: IndexedEntry): RowField[] | undefined {
     // A value that cannot be decoded does not even have missing fields.
-    if (value === undefined) return undefined;
-    for (const holds of this.#conditions) if (!holds(value)) return undefined;
+    if (entry.value === undefined) return undefined;
+    for (const holds of this.#conditions) if (!holds(entry)) return undefined;
     const parts = new Array<RowField>(this.#paths.length);
     for (let at = 0; at < parts.length; at += 1) {
-      const part = at === this.eachAt ? null : this.#fieldOf(valueAt(value, this.#paths[at] as FieldPath), at);
+      const part = at === this.eachAt ? null : this.#fieldOf(this.#foundAt(entry, at), at, entry.isJson);
       if (part === undefined) return undefined;
       parts[at] = part;
     }
     return parts;
+  }
+
+  /** The fields in the key of a row, as `decodeField` gives them. A key that a user has made up may have fewer. */
+  fieldsIn(rowKey: Uint8Array): RowField[] {
+    const fields: RowField[] = [];
+    for (let from = this.prefix.length; fields.length < this.kinds.length;) {
+      const found = decodeField(rowKey, from);
+      if (found === undefined) break;
+      fields.push(found.field);
+      from = found.end;
+    }
+    return fields;
+  }
+
+  /** Whether `JSON.parse` may have rounded a field of this value that decides its rows. */
+  mayHaveRounded(value: unknown): boolean {
+    const isLong = (found: unknown) => typeof found === 'number' && Math.abs(found) > Number.MAX_SAFE_INTEGER;
+    if (this.index.kind?.where.some(({ text }) => isLong(Number(text))) === true) return true;
+    return this.#paths.some((path, at) =>
+      at === this.eachAt ? elementsAt(value, path).some(isLong) : isLong(valueAt(value, path)),
+    );
   }
 
   /** Why the rows of one entry cannot be stored, as the rest of a sentence that names the entry. */
@@ -141,37 +170,40 @@ export class IndexRows {
   }
 
   /** The positions, as in `StoredIndex.arrayFields`, at which an entry has elements that the index cannot hold or compare. */
-  arrayFieldsOf({ value }: IndexedEntry): number[] {
+  arrayFieldsOf(entry: IndexedEntry): number[] {
+    const { value } = entry;
     const positions: number[] = [];
     const where = this.index.kind?.where ?? [];
     for (let at = 0; at < where.length; at += 1) {
       const { path, type } = where[at] as FieldCondition;
-      if (this.#conditions[at]?.(value) === true) continue;
+      if (this.#conditions[at]?.(entry) === true) continue;
       // Such an entry is meant to be left out.
-      if (type === 'null' || !meetsElements(value, path.split('.'))) return [];
+      if (this.isCurrent || type === 'null' || !meetsElements(value, namesOf(path))) return [];
       positions.push(this.#paths.length + at);
     }
     for (let at = 0; at < this.#paths.length; at += 1) {
       const path = this.#paths[at] as FieldPath;
+      if (this.kinds[at]?.keyPart !== undefined) continue;
       if (at === this.eachAt ? elementsAt(value, path).some(isComposite) : meetsElements(value, path))
         positions.push(at);
     }
     return positions;
   }
 
-  /** Whether these can be the first fields of a row. */
+  /** Whether a bound can have these first fields. That goes by rows 4, whichever rows the index has. */
   canHold(parts: readonly unknown[]): parts is readonly RowField[] {
     return this.misfitIn(parts) < 0;
   }
 
-  /** The position of the first of these fields that no row can have, or -1. */
+  /** The position of the first of these fields that no bound can have, or -1. */
   misfitIn(parts: readonly unknown[]): number {
-    return parts.findIndex((part, at) => part === undefined || this.#fieldOf(part, at) === undefined);
+    const holdsNull = (at: number) => this.kinds[at]?.nulls === true || this.#isOptional(at);
+    return parts.findIndex((part, at) => (part === null ? !holdsNull(at) : !isComparable(part)));
   }
 
   /** The characters of these fields that a row's key has as U+FFFD. Nearly always there are none. */
   variantOf(parts: readonly unknown[]): string {
-    if (this.index.kind !== undefined) return '';
+    if (!this.#hasVariants) return '';
     let variant = '';
     for (const part of parts) {
       if (typeof part === 'string' && mayBeWrittenAlike.test(part)) variant += part.match(writtenAlike)?.join('') ?? '';
@@ -192,7 +224,7 @@ export class IndexRows {
   }
 
   /** The beginning of the keys of the rows with these first fields. With all fields and the stored key of an entry, the whole key. */
-  keyOf(parts: readonly RowField[], entryKey?: Uint8Array): Uint8Array {
+  keyOf(parts: readonly (RowField | TimePlace)[], entryKey?: Uint8Array): Uint8Array {
     return keyOfText(this.#nameOf(parts, entryKey));
   }
 
@@ -201,10 +233,10 @@ export class IndexRows {
     return keyText(key) === this.#nameOf(parts, entryKey);
   }
 
-  /** The beginning of the keys of the rows whose first field is a string that begins with `beginning`. */
-  keyOfBeginning(beginning: string): Uint8Array {
-    const text = beginningText(this.#written(beginning), this.kinds[0] as FieldKind);
-    return keyOfText(this.#prefixText + text);
+  /** The beginning of the keys of the rows that have these first fields, and then a string that begins with `beginning`. */
+  keyOfBeginning(beginning: string, first: readonly RowField[] = []): Uint8Array {
+    const text = beginningText(this.#written(beginning), this.kinds[first.length] as FieldKind);
+    return keyOfText(this.#nameOf(first, undefined) + text);
   }
 
   /** The stored key of the entry that a row's value names. */
@@ -222,8 +254,8 @@ export class IndexRows {
     const before = this.#prefixText + this.#textOf(parts.slice(0, eachAt), 0);
     const behind = this.#textOf(parts.slice(eachAt + 1), eachAt + 1) + this.#endingOf(entry.key);
     const rows = new Map<string, Row>();
-    for (const element of elementsAt(entry.value, this.#paths[eachAt] as FieldPath)) {
-      const part = this.#fieldOf(element, eachAt);
+    for (const element of this.#elementsOf(entry)) {
+      const part = this.#fieldOf(element, eachAt, entry.isJson);
       if (part === undefined) continue;
       const text = this.#textOf([part], eachAt);
       if (rows.has(text)) continue;
@@ -235,30 +267,53 @@ export class IndexRows {
     return [...rows.values()];
   }
 
-  /** `undefined` for what gives no row. */
-  #fieldOf(found: unknown, at: number): RowField | undefined {
-    if (found === undefined || found === null) return this.kinds[at]?.nulls === true ? null : undefined;
-    return isIndexPart(found) ? found : undefined;
+  #elementsOf({ value }: IndexedEntry): readonly unknown[] {
+    const path = this.#paths[this.eachAt] as FieldPath;
+    // Only `nulls` takes an empty array for null. A condition does not.
+    if (!this.isCurrent || this.kinds[this.eachAt]?.nulls === true) return elementsAt(value, path);
+    const found = fieldAt(value, path);
+    if (!Array.isArray(found)) return [found];
+    return found.length === 0 ? [unordered] : found;
   }
 
-  #nameOf(parts: readonly RowField[], entryKey: Uint8Array | undefined): string {
+  #foundAt({ key, value }: IndexedEntry, at: number): unknown {
+    const { keyPart } = this.kinds[at] as FieldKind;
+    if (keyPart === undefined) return valueAt(value, this.#paths[at] as FieldPath);
+    return tuplePartsFrom(key, this.#entriesPrefix.length)?.[keyPart];
+  }
+
+  /** `undefined` for what gives no row. */
+  #fieldOf(found: unknown, at: number, isJson: boolean): RowField | undefined {
+    const isOptional = this.isCurrent && this.#isOptional(at);
+    if (found === undefined || found === null) return isOptional || this.kinds[at]?.nulls === true ? null : undefined;
+    if (this.isCurrent && isComparable(found)) return found;
+    if (this.isCurrent) return isOptional ? unordered : undefined;
+    const field = formerFieldOf(found, isJson);
+    return isFormerPart(field) ? field : undefined;
+  }
+
+  /** Whether an entry has its rows 4 whatever it holds in this field, so that a lookup by the fields before finds the entry. */
+  #isOptional(at: number): boolean {
+    return at > 0 && !this.index.unique;
+  }
+
+  #nameOf(parts: readonly (RowField | TimePlace)[], entryKey: Uint8Array | undefined): string {
     return this.#prefixText + this.#textOf(parts, 0) + (entryKey === undefined ? '' : this.#endingOf(entryKey));
   }
 
   /** `first` is the position of the first of these fields. */
-  #textOf(parts: readonly RowField[], first: number): string {
+  #textOf(parts: readonly (RowField | TimePlace)[], first: number): string {
     let text = '';
     for (let at = 0; at < parts.length; at += 1) {
-      const part = parts[at] as RowField;
-      text += fieldText(typeof part === 'string' ? this.#written(part) : part, this.kinds[first + at] as FieldKind);
+      const part = parts[at] as RowField | TimePlace;
+      const kind = this.kinds[first + at] as FieldKind;
+      text += fieldText(typeof part === 'string' ? this.#written(part) : part, kind, !this.isCurrent);
     }
     return text;
   }
 
   #written(text: string): string {
-    return this.index.kind === undefined && mayBeWrittenAlike.test(text)
-      ? text.replace(writtenAlike, '\u{fffd}')
-      : text;
+    return this.#hasVariants && mayBeWrittenAlike.test(text) ? text.replace(writtenAlike, '\u{fffd}') : text;
   }
 
   #endingOf(entryKey: Uint8Array): string {
@@ -267,5 +322,5 @@ export class IndexRows {
 }
 
 function isComposite(element: unknown): boolean {
-  return typeof element === 'object' && element !== null && !types.isDate(element) && !types.isUint8Array(element);
+  return typeof element === 'object' && element !== null && !types.isDate(element) && !isComparable(element);
 }

@@ -7,6 +7,8 @@ export interface RowRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array;
   readonly isReverse: boolean;
+  /** Tells the rows that the lookup asks for, where those are not all from `start` to `end`. */
+  readonly holds?: ((rowKey: Uint8Array) => boolean) | undefined;
 }
 
 /** A selection that has met more entries with several rows forgets their first rows, and works them out again. */
@@ -18,7 +20,7 @@ const maxRemembered = 16_384;
  * lookup that is read in pieces, each with a selection of the whole range, gives every entry once.
  */
 export class RowSelection {
-  readonly #rows: IndexRows;
+  readonly rows: IndexRows;
   readonly #range: RowRange;
   readonly #fieldCount: number;
   readonly #variant: string;
@@ -29,7 +31,7 @@ export class RowSelection {
 
   /** `fields` are the whole first fields that all rows of the range have. */
   constructor(rows: IndexRows, range: RowRange, fields: readonly unknown[]) {
-    this.#rows = rows;
+    this.rows = rows;
     this.#range = range;
     this.#fieldCount = fields.length;
     this.#variant = rows.variantOf(fields);
@@ -55,7 +57,7 @@ export class RowSelection {
   /** Whether a row gives its entry. */
   gives(row: StoredPair, entry: IndexedEntry): boolean {
     if (this.isRepeat(row)) return false;
-    const rows = this.#rows;
+    const { rows } = this;
     const parts = rows.eachAt < 0 ? rows.fieldsOf(entry) : undefined;
     // Nearly every entry has one row in one place, which need not be made.
     if (parts !== undefined && rows.variantOf(parts) === '')
@@ -67,10 +69,10 @@ export class RowSelection {
 
   /** The first of an entry's rows in the range, if it has one there. */
   #firstOf(own: readonly Row[]): Row[] {
-    const { end, isReverse, start } = this.#range;
+    const { end, holds, isReverse, start } = this.#range;
     let first: Row | undefined;
     for (const row of own) {
-      if (compareKeys(row.key, start) < 0 || compareKeys(row.key, end) >= 0) continue;
+      if (compareKeys(row.key, start) < 0 || compareKeys(row.key, end) >= 0 || holds?.(row.key) === false) continue;
       if (first === undefined || compareKeys(row.key, first.key) > 0 === isReverse) first = row;
     }
     if (first === undefined) return [];

@@ -14,13 +14,25 @@ export const indexMutants: readonly Mutant[] = [
     id: 'clear-takes-moved-entry',
     description: 'the clear of an index deletes an entry that has left the range since the call began',
     profile,
-    edits: [{ module: 'collection/indexes/index-clear', find: 'rows.placesOf(row).every(isWithin)', replace: 'true' }],
+    edits: [
+      {
+        module: 'collection/indexes/index-clear',
+        find: 'rows.placesOf(row).every((key) => holdsRow(range, key))',
+        replace: 'true',
+      },
+    ],
   },
   {
     id: 'clear-misses-moved-entry',
     description: 'the clear of an index leaves an entry that has moved within the range',
     profile,
-    edits: [{ module: 'collection/indexes/index-clear', find: 'rows.placesOf(row).every(isWithin)', replace: 'false' }],
+    edits: [
+      {
+        module: 'collection/indexes/index-clear',
+        find: 'rows.placesOf(row).every((key) => holdsRow(range, key))',
+        replace: 'false',
+      },
+    ],
   },
   {
     id: 'stale-writer-let-in',
@@ -98,7 +110,7 @@ export const indexMutants: readonly Mutant[] = [
     id: 'case-not-ignored',
     description: 'a field with ignoreCase is written as it is',
     profile,
-    edits: [{ module: 'txn-format/indexes/index-field', find: 'foldCase(field)', replace: 'field' }],
+    edits: [{ module: 'txn-format/indexes/field-bytes', find: 'foldCase(field)', replace: 'field' }],
   },
   {
     id: 'missing-field-unindexed',
@@ -118,7 +130,7 @@ export const indexMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'txn-format/indexes/index-field',
+        module: 'txn-format/indexes/field-bytes',
         find: 'flipped(Buffer.from(ascending',
         replace: '(Buffer.from(ascending',
       },
@@ -130,9 +142,9 @@ export const indexMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'txn-format/indexes/field-condition',
-        find: 'primitives.has(found ?? null)',
-        replace: 'primitives.has(found)',
+        module: 'txn-format/values/comparison',
+        find: 'primitives.has(field ?? null)',
+        replace: 'primitives.has(field)',
       },
     ],
   },

@@ -1,0 +1,135 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { TestCluster } from '@flotilla/test-harness';
+import * as present from '@flotilla/transaction';
+import * as flotilla from 'flotilla';
+import { expect, type TestContext, test, vi } from 'vitest';
+import { buildPreviousRelease } from '../../compat/src/index.ts';
+import { collectionPrefix } from '../src/from-checkout.ts';
+
+const byOwner = { on: ['owner', 'due'] };
+const refusal = { code: 'invalidArgument', message: expect.stringContaining('upgrade the client') };
+
+async function released<Library>(context: TestContext, file: string): Promise<Library> {
+  const { root } =
+    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.8');
+  return import(pathToFileURL(join(root, file)).href);
+}
+
+/** Clients of release 0.8 and of this checkout, for one collection in two regions. */
+async function mixedClients(context: TestContext) {
+  const former = await released<typeof present>(context, 'packages/transaction/dist/index.js');
+  const cluster = await TestCluster.start(1, { sweepsExpiredKeys: true });
+  context.onTestFinished(() => cluster[Symbol.asyncDispose]());
+  const processOf = (library: typeof present, name: string) => {
+    const runtime = cluster.world.createRuntime(name);
+    const client = library.createTransactionClient(cluster.transactionClientOptions(name, { runtime }));
+    return { client, runtime, tasks: client.collection('tasks', { values: 'structured' }) };
+  };
+  const [older, newer] = [processOf(former, 'older'), processOf(present, 'newer')];
+  await cluster.orders.split(present.clusterKeyOf(Buffer.concat([collectionPrefix('tasks'), Buffer.from('m')])));
+  const run = <Result>(work: () => Promise<Result>) => cluster.run(work());
+  // The stores have looked for indexes to rebuild, and leave the next look to a collection of old versions.
+  await run(() => newer.runtime.timers.sleep(3_000));
+  const rebuild = async (meanwhile = async () => {}) => {
+    await newer.client.collect(600_000);
+    for (let round = 0; round < 40; round += 1) await Promise.all([meanwhile(), newer.runtime.timers.sleep(100)]);
+  };
+  return { newer: newer.tasks, older: older.tasks, rebuild, run };
+}
+
+test('an index of 0.8 is rebuilt while clients of both releases write and look up', async (context) => {
+  const { newer, older, rebuild, run } = await mixedClients(context);
+  await run(async () => {
+    await older.createIndex('byOwner', byOwner);
+    await older.createIndex('title', { on: 'title', unique: true, where: { isGone: null } });
+    for (const [key, due] of Object.entries({ a: 1, b: null, x: 2, y: null }))
+      await older.put(key, { owner: 'ada', due, title: key });
+    expect(await newer.indexes()).toMatchObject([{ needsRebuild: true }, { needsRebuild: true }]);
+    const { cursor } = await newer.by('byOwner').page({ equals: 'ada', limit: 3 });
+
+    let writes = 0;
+    await rebuild(async () => {
+      writes += 1;
+      await older.put(writes % 2 === 0 ? `c${writes}` : `z${writes}`, {
+        owner: 'bob',
+        due: writes,
+        title: `t${writes}`,
+      });
+      expect(await newer.by('byOwner').count('ada')).toBe(4);
+      expect([await older.by('byOwner').count('bob'), await newer.indexes().then(({ length }) => length)]).toEqual([
+        writes,
+        2,
+      ]);
+    });
+    const rebuilt = { name: 'byOwner', on: byOwner.on, unique: false, state: 'ready' };
+    expect(await newer.indexes()).toEqual([rebuilt, expect.not.objectContaining({ needsRebuild: true })]);
+    expect((await newer.by('byOwner').page({ equals: 'ada', cursor })).entries).toMatchObject([{ key: 'x' }]);
+
+    // The older client goes on, as far as it gives entries the right rows.
+    expect(await older.createIndex('byOwner', byOwner)).toEqual(rebuilt);
+    await older.put('y', { owner: 'ada', due: null, title: 'renamed' });
+    await expect(older.put('w', { owner: 'ada', title: 'w' })).rejects.toMatchObject(refusal);
+    await expect(older.delete('b')).rejects.toMatchObject(refusal);
+    await expect(older.put('w', { owner: 'ada', due: 5n, title: 'w' })).rejects.toMatchObject(refusal);
+    await expect(older.put('w', { owner: 'ada', due: 5, title: 'a' })).rejects.toMatchObject({ code: 'duplicate' });
+    expect(await older.by('byOwner').clear({ equals: 'ada', lt: 2 })).toBe(1);
+    await older.createIndex('due', { on: 'due' });
+    expect(await newer.indexes()).toMatchObject([rebuilt, { name: 'title' }, { needsRebuild: true }]);
+
+    // It would not find a bigint.
+    await newer.put('w', { owner: 'ada', due: 5n, title: 'w' });
+    await expect(older.by('byOwner').count('ada')).rejects.toThrow("'byOwner (needs release 0.9)'");
+    await expect(older.dropIndex('due')).rejects.toMatchObject(refusal);
+    await older.put('v', { owner: 'ada', due: 6, title: 'v' });
+    for (const name of ['byOwner', 'title', 'due']) expect(await newer.checkIndex(name)).toMatchObject({ faults: [] });
+  });
+});
+
+test('a unique index that holds 5 and 5n keeps both entries, and is rebuilt once one has changed', async (context) => {
+  const { newer, older, rebuild, run } = await mixedClients(context);
+  await run(async () => {
+    await older.createIndex('id', { on: 'id', unique: true });
+    await older.put('a', { id: 5 });
+    await older.put('z', { id: 5n });
+    await rebuild();
+    const warnings = [expect.stringContaining("the keys 'a' and 'z' have fields that are now equal")];
+    expect(await newer.indexes()).toMatchObject([{ state: 'ready', needsRebuild: true, warnings }]);
+    expect(await Array.fromAsync(newer.by('id').keys({ gte: 5 }))).toEqual(['a', 'z']);
+    await newer.put('z', { id: 6n });
+    await rebuild();
+    expect(await newer.indexes()).toEqual([{ name: 'id', on: ['id'], unique: true, state: 'ready' }]);
+    expect(await newer.by('id').getEntry(6)).toMatchObject({ key: 'z' });
+  });
+});
+
+test('short runs rebuild the indexes of a directory of 0.8', async (context) => {
+  const former = await released<typeof flotilla>(context, 'packages/flotilla/dist/main/index.js');
+  const directory = await mkdtemp(join(tmpdir(), 'flotilla-rebuild-'));
+  context.onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  context.onTestFinished(() => emitWarning.mockRestore());
+  {
+    await using db = await former.open(directory);
+    const tasks = db.collection('tasks');
+    await db.transaction(async (tx) => {
+      for (let at = 0; at < 3_000; at += 1)
+        tx.in(tasks).put(`k${at}`, { owner: at % 3, due: at % 2 === 0 ? at : null });
+    });
+    await tasks.createIndex('byOwner', byOwner);
+  }
+  for (let runs = 0, needsRebuild = true; needsRebuild; runs += 1) {
+    expect(runs).toBeLessThan(50);
+    await using db = await flotilla.open(directory);
+    const tasks = db.collection('tasks');
+    needsRebuild = (await tasks.indexes())[0]?.needsRebuild === true;
+    if (runs === 0) {
+      expect(await tasks.by('byOwner').count(1)).toBe(500);
+      expect(emitWarning.mock.calls).toMatchObject([[expect.any(String), { code: 'FLOTILLA_INDEX_NOT_REBUILT' }]]);
+      expect(await tasks.by('byOwner').clear(0)).toBe(1_000);
+    }
+    if (!needsRebuild) expect(await tasks.by('byOwner').count(1)).toBe(1_000);
+  }
+});
