@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { LocalStore } from '@flotilla/client';
-import type { CloseOptions, Runtime } from '@flotilla/runtime';
+import { type CloseOptions, keepProcessAlive, type Runtime } from '@flotilla/runtime';
 import { refuseOlderCluster, type SchedulerClient } from '@flotilla/scheduler-client';
 import { SharedDirectory, type SharingOptions } from './shared-directory.ts';
 import { schedulerOf } from './shared-scheduler.ts';
@@ -32,10 +32,16 @@ export async function openSharedDirectory(path: string, options: SharingOptions)
   const fixed = await realpath(path).catch(() => resolve(path));
   const directory = await SharedDirectory.open(fixed, options);
   const schedulerClient = schedulerOf(directory);
-  await refuseOlderCluster(schedulerClient, options.signal).catch(async (error: unknown) => {
+  // The socket of a shared directory keeps no process alive.
+  const keepAlive = keepProcessAlive(options.runtime.timers);
+  try {
+    await refuseOlderCluster(schedulerClient, options.signal);
+  } catch (error) {
     await directory.close();
     throw error;
-  });
+  } finally {
+    keepAlive.cancel();
+  }
   return {
     reach: { runtime: options.runtime, schedulerClient, localStore: directory },
     metrics: (signal) => directory.metrics(signal),
