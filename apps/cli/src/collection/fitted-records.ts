@@ -1,4 +1,4 @@
-import { hasCode } from '@flotilla/runtime';
+import { hasCode, isBuiltInError } from '@flotilla/runtime';
 import { contentOfText } from '@flotilla/transaction';
 import type { KeyAccess } from '../cluster-connection.ts';
 import { type CommandContext, CommandError } from '../command-context.ts';
@@ -30,7 +30,7 @@ export async function* fittedRecords(
         content = withinLimits({ ...content, ...(await texts.record(content)) }, keys.limits);
       }
     } catch (error) {
-      if (!(error instanceof CommandError || error instanceof RangeError || hasCode(error, 'invalidArgument')))
+      if (!(error instanceof CommandError || isBuiltInError(error, 'RangeError') || hasCode(error, 'invalidArgument')))
         throw error;
       content = malformed((error as Error).message);
     }
