@@ -11,11 +11,11 @@ const ttlMs = 3_000;
 const patience = { timeoutMs: 90_000 };
 const keyAt = (at: number): string => `k${1_000 + at}`;
 
-/** Each round's commit leaves its locks behind for a while, and an entry has just expired. */
+/** Each round's commit leaves its locks behind for a while, and an entry has just expired. The column cache has a scene of its own. */
 export const totalsOfLongScans: Scene = {
   description:
     'long pushdown scans add up a range beside locks, expiries, transfers, splits, crashes and garbage collection',
-  options: { transactionLimits: { keysPerScan: 8 } },
+  options: { transactionLimits: { keysPerScan: 8, columnBytes: 0 } },
   async play({ cluster, random }) {
     await cluster.grow(3);
     const through = withAttempts((inner) => async (storeId, method, ...rest) => {
