@@ -2,7 +2,7 @@
 // the row path; a dictionary's value is tested once for all rows that have it.
 import { type Condition, fieldTestOf, type PathCondition, timeOfLimit } from '@flotilla/txn-format';
 import type { Chunk } from './chunk.ts';
-import { type Column, dateCode, numberCode } from './column.ts';
+import { type Column, dateCode, firstValueCode, numberCode } from './column.ts';
 import type { ColumnSource } from './column-source.ts';
 
 /** Has a query use a source. The function that it returns gives the source's column in a chunk. */
@@ -11,7 +11,9 @@ export type UseColumn = (source: ColumnSource) => (chunk: Chunk) => Column;
 /** The slots that meet a condition, in their order. None has an unusual cell. */
 export type ColumnFilter = (chunk: Chunk, slots: Uint16Array) => Uint16Array;
 
-const [untested, passes, fails] = [0, 1, 2];
+const untested = 0;
+const passes = 1;
+const fails = 2;
 
 export function columnFilterOf(condition: Condition, use: UseColumn): ColumnFilter {
   switch (condition.op) {
@@ -43,11 +45,8 @@ function sourceOf(condition: PathCondition): ColumnSource {
   return { type: isLimit && timeOfLimit(condition.field) !== undefined ? 'time' : 'field', path };
 }
 
-function passing(
-  { codes, numbers, values }: Column,
-  slots: Uint16Array,
-  test: (found: unknown) => boolean,
-): Uint16Array {
+function passing(column: Column, slots: Uint16Array, test: (found: unknown) => boolean): Uint16Array {
+  const { codes, numbers, values } = column;
   const passed = new Uint16Array(slots.length);
   const outcomes = new Uint8Array(values.length);
   // No test keeps its argument.
@@ -56,15 +55,16 @@ function passing(
   for (let at = 0; at < slots.length; at += 1) {
     const slot = slots[at] as number;
     const code = codes[slot] as number;
-    passed[count] = slot;
-    if (code === numberCode) count += Number(test((numbers as Float64Array)[slot]));
-    else if (code === dateCode) {
-      date.setTime((numbers as Float64Array)[slot] as number);
-      count += Number(test(date));
-    } else {
-      if (outcomes[code] === untested) outcomes[code] = test(values[code]) ? passes : fails;
-      count += (outcomes[code] as number) & passes;
+    let outcome = outcomes[code] as number;
+    if (outcome === untested) {
+      if (code === dateCode) date.setTime((numbers as Float64Array)[slot] as number);
+      const cell = code === numberCode ? (numbers as Float64Array)[slot] : code === dateCode ? date : values[code];
+      outcome = test(cell) ? passes : fails;
+      if (code >= firstValueCode) outcomes[code] = outcome;
     }
+    // A branch here would be mispredicted for every other row.
+    passed[count] = slot;
+    count += outcome & passes;
   }
   return passed.subarray(0, count);
 }

@@ -19,6 +19,10 @@ export type ColumnSource =
 
 type CellReader = (key: Uint8Array, value: unknown) => unknown;
 
+/** All chunks share the reader of a grouping, which remembers the offsets of its zone. */
+const groupReaders = new Map<string, CellReader>();
+const maxGroupReaders = 16;
+
 /** A text that only equal sources share. */
 export function nameOfSource(source: ColumnSource): string {
   return source.type === 'group' ? JSON.stringify(source.grouping) : `${source.type} ${source.path}`;
@@ -30,25 +34,27 @@ export class RowReader {
   readonly names: readonly string[];
   /** Whether a cell needs more of an entry than its key. */
   readonly needsValues: boolean;
-  /** Made when first used, since the reader of a day takes long to make. */
-  #readers: readonly CellReader[] | undefined;
+  readonly #readers: readonly CellReader[];
 
   constructor(sources: readonly ColumnSource[]) {
     this.sources = sources;
     this.names = sources.map(nameOfSource);
+    this.#readers = sources.map(cellReaderOf);
     this.needsValues = sources.some((source) => source.type !== 'group' || typeof source.grouping.of === 'string');
   }
 
   cellsOf(key: Uint8Array, stored: Uint8Array): unknown[] {
     const value = this.needsValues ? comparedContent(stored, contentStartOf(stored)) : null;
-    this.#readers ??= this.sources.map(cellReaderOf);
     // A value that cannot be decoded meets no condition, not even a negated one.
     return this.#readers.map((read) => (value === undefined ? unusual : read(key, value)));
   }
 }
 
 function cellReaderOf(source: ColumnSource): CellReader {
-  if (source.type === 'group') return groupReaderOf(source.grouping);
+  if (source.type === 'group') {
+    if (groupReaders.size >= maxGroupReaders) groupReaders.clear();
+    return groupReaders.getOrInsertComputed(nameOfSource(source), () => groupReaderOf(source.grouping));
+  }
   const read = valueReaders(source.path);
   return source.type === 'field' ? (_key, value) => read(value) : (_key, value) => asDate(read(value));
 }
