@@ -67,8 +67,11 @@ export const queriesFromColumnCache: Scene = {
     /** A field that no query has used makes all chunks again, while a write that their snapshot does not show is on its way through raft. */
     const loadBesideWrite = async (field: string): Promise<void> => {
       const view = (await reader.snapshot(patience)).in(reader.collection<Record<string, number>>('orders'));
-      const loading = timers.sleep(random.integer(0, 6)).then(() => view.aggregate({ max: field }));
-      await Promise.all([loading, orders.put(anyKey(), anyOrder(), patience)]);
+      let isWritten = false;
+      const writing = orders.put(anyKey(), anyOrder(), patience).finally(() => (isWritten = true));
+      while (!isWritten && !cluster.nodes.some((node) => node.transactions?.stats().latchedKeys))
+        await timers.sleep(0.1);
+      await Promise.all([writing, timers.sleep(random.fraction()).then(() => view.aggregate({ max: field }))]);
       await compare();
     };
     const writes = [
