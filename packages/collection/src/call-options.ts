@@ -2,6 +2,7 @@ import { inspect, types } from 'node:util';
 import { isAbortSignal, type KnownOptions, optionsFlawOf, rangeFlawOf } from '@flotilla/runtime';
 import { checkMs, TransactionError } from '@flotilla/txn-client';
 import { readableTextOf, tuplePartsOf, tupleTextOf } from '@flotilla/txn-format';
+import { withTemporalTexts } from './values/temporal-parts.ts';
 
 /** Options accepted by every call of a collection. */
 export interface CollectionCallOptions {
@@ -41,7 +42,12 @@ export function throwIfCancelled(signal: AbortSignal | undefined): void {
 
 /** A value as an error message shows it: short, and with control characters escaped. */
 export function shown(value: unknown): string {
-  return inspect(value, { depth: 1, maxArrayLength: 8, maxStringLength: 64, breakLength: Number.POSITIVE_INFINITY });
+  return inspect(withTemporalTexts(value, 2), {
+    depth: 1,
+    maxArrayLength: 8,
+    maxStringLength: 64,
+    breakLength: Number.POSITIVE_INFINITY,
+  });
 }
 
 /** What an error message says of a value that was meant to be stored: only its kind. */

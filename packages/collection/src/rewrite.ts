@@ -3,7 +3,7 @@
 // two pieces from the same place only one commits. A writer that changes an entry meanwhile makes the piece run again.
 //
 // The record is stored like an entry, as JSON: { after: the last key in base64, read, changed, isFinished }. It stays after the end.
-import { isDeepStrictEqual } from 'node:util';
+
 import { compareKeys, rewriteKey, successorOf } from '@flotilla/region';
 import { type BytePair, CallTime, type EntryAccess, TransactionError } from '@flotilla/txn-client';
 import { contentOf, entryValue } from '@flotilla/txn-format';
@@ -14,6 +14,7 @@ import { withExpiry } from './entries/write-expiry.ts';
 import type { IndexWorkOptions } from './indexes/index-calls.ts';
 import type { IndexDependencies } from './indexes/index-dependencies.ts';
 import { reporterOf, workOptions } from './indexes/index-management.ts';
+import { isSameValue } from './values/temporal-parts.ts';
 import { bytesOfText } from './values/value-codec.ts';
 
 /** The options of `rewrite`. `timeoutMs` is the time of each piece. */
@@ -168,12 +169,12 @@ class Rewrite<Value, Key> {
     if (next === deleteEntry) return undefined;
     if (next === undefined) {
       // A forgotten `return` would finish the rewrite without a change, and use its name up. A program's own codec need not decode twice alike.
-      if (shape.hasOwnCodec || isDeepStrictEqual(given, stored())) return pair.value;
+      if (shape.hasOwnCodec || isSameValue(given, stored())) return pair.value;
       throw invalid(
         `rewrite of ${shape.describe(pair.key)}: the function has changed its argument and returned undefined; return the new value`,
       );
     }
-    if (isCollapsed(given, next) && !shape.hasOwnCodec && !isDeepStrictEqual(given, stored())) {
+    if (isCollapsed(given, next) && !shape.hasOwnCodec && !isSameValue(given, stored())) {
       const cause = `the function has changed its argument and returned ${shownKind(next)}`;
       throw invalid(`rewrite of ${shape.describe(pair.key)}: ${cause}; return the new value`);
     }

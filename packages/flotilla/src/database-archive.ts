@@ -9,7 +9,15 @@ import {
 import { CancelledError } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { PreparedDirectory } from '@flotilla/embedded/archived';
-import { createSystemRuntime, hasCode, isUrl, optionCheck, parseDuration, silentLogger } from '@flotilla/runtime';
+import {
+  asMilliseconds,
+  createSystemRuntime,
+  hasCode,
+  isUrl,
+  optionCheck,
+  parseDuration,
+  silentLogger,
+} from '@flotilla/runtime';
 import type { ArchiveOptions } from './archive-options.ts';
 import { warnOfRestoreNote, warnOfRestoreWait } from './restore-warnings.ts';
 
@@ -39,8 +47,8 @@ export function archiveOf(
     throw new TypeError("archive must be a directory, 's3://bucket/prefix', or { url } with one of them");
   }
   checkOptions(options);
-  const keepMs = durationOf(keep, "archive.keep must be a duration such as '12h' or '7d'");
-  const intervalMs = durationOf(interval, "archive.interval must be a duration such as '10s'");
+  const keepMs = durationOf('archive.keep', keep, "'12h' or '7d'");
+  const intervalMs = durationOf('archive.interval', interval, "'10s'");
   if ('keyFile' in options && typeof keyFile !== 'string')
     throw new TypeError(
       `archive.keyFile must be a path, got ${typeof keyFile}; leave it out for an archive in the clear`,
@@ -54,10 +62,12 @@ export function archiveOf(
   return new DatabaseArchive(directory, checkedSettings(given, directory), timeoutMs, takeOver);
 }
 
-function durationOf(given: unknown, complaint: string): number | undefined {
-  const durationMs = typeof given === 'string' ? parseDuration(given) : undefined;
-  if (given !== undefined && durationMs === undefined) throw new TypeError(complaint);
-  return durationMs;
+function durationOf(name: string, given: unknown, examples: string): number | undefined {
+  if (given === undefined) return undefined;
+  const durationMs = typeof given === 'string' ? parseDuration(given) : asMilliseconds(name, given, TypeError);
+  // A number would leave its unit open.
+  if (typeof given !== 'number' && typeof durationMs === 'number' && durationMs >= 0) return durationMs;
+  throw new TypeError(`${name} must be a duration such as ${examples}`);
 }
 
 /** The archive that a program has named. Another process may be the one that writes it: the holder of a shared directory, or another node. */

@@ -1,5 +1,14 @@
 import { CancelledError } from '@flotilla/client';
-import { createSystemRuntime, isUrl, optionCheck, parseDuration, parseTime, silentLogger } from '@flotilla/runtime';
+import {
+  asDate,
+  createSystemRuntime,
+  isUrl,
+  optionCheck,
+  parseDuration,
+  parseTime,
+  silentLogger,
+  type TemporalInstant,
+} from '@flotilla/runtime';
 import { directoryOf } from './directory-argument.ts';
 import { warnOfRestoreNote, warnOfRestoreWait } from './restore-warnings.ts';
 
@@ -17,7 +26,7 @@ export interface RestoreOptions {
    * A moment of an archive: a `Date`, an ISO time with its zone, or a duration ago such as `'20m'`. Defaults to the latest. A backup's
    * file has one moment, and takes none.
    */
-  readonly at?: Date | string | undefined;
+  readonly at?: Date | TemporalInstant | string | undefined;
   /** The key file of an encrypted archive. */
   readonly keyFile?: string | undefined;
   /** Makes a copy that never writes the archive of the database that it comes from, whatever options it is opened with. */
@@ -68,7 +77,7 @@ export async function restore(
   if (keyFile !== undefined && typeof keyFile !== 'string') throw new TypeError('keyFile must be a path');
   if (typeof isTrial !== 'boolean') throw new TypeError(`trial must be true or false; got ${typeof isTrial}`);
   const runtime = createSystemRuntime({ logger: silentLogger });
-  const atMs = at === undefined ? undefined : timeOf(at, runtime.clock.wallMs());
+  const atMs = at === undefined ? undefined : timeOf(asDate(at), runtime.clock.wallMs());
   const signal = caller ?? new AbortController().signal;
   // A program that only connects does not load the engine.
   const { restoreFrom } = await import('@flotilla/embedded/restore');

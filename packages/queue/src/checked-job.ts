@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import type { CollectionShape } from '@flotilla/collection';
 import { bytesOfText, invalid, maxSpanMs, shown } from '@flotilla/collection';
+import { asDate } from '@flotilla/runtime';
 import { currentCall } from '@flotilla/txn-client';
 import type { JobOptions } from './queue-calls.ts';
 import { limits } from './queue-limits.ts';
@@ -41,7 +42,7 @@ export function checkedJob(
     id: id === undefined ? undefined : checkedId(id),
     ifExists,
     delayMs: delayMs === undefined ? 0 : checkedMs('delayMs', delayMs),
-    atMs: at === undefined ? undefined : checkedDate(at),
+    atMs: at === undefined ? undefined : checkedDate(asDate(at)),
     keepIdMs: id === undefined ? undefined : checkedMs('keepIdMs', keepIdMs ?? limits.defaultKeepIdMs) || undefined,
     trace: currentCall()?.traceParent,
   };

@@ -1,12 +1,12 @@
 import type { CollectionCallOptions, InputOf, OutputOf, ValueSchema, Values } from '@flotilla/collection';
-import type { CloseOptions } from '@flotilla/runtime';
+import type { CloseOptions, TemporalInstant } from '@flotilla/runtime';
 
 /** When a job is due, and what it is called. */
 export interface JobOptions {
   /** The job runs no earlier than this long after it was added, by the database's clock. */
   readonly delayMs?: number | undefined;
   /** The job runs no earlier than this, by the database's clock. It excludes `delayMs`. */
-  readonly at?: Date | undefined;
+  readonly at?: Date | TemporalInstant | undefined;
   /** The job's name, which is made up unless given. */
   readonly id?: string | undefined;
   /**

@@ -82,6 +82,14 @@ export { sleepOn } from './sleep.ts';
 export { StandardLog } from './standard-log.ts';
 export { createSystemRuntime, type SystemRuntimeOptions } from './system-runtime.ts';
 export { createSystemTimers } from './system-timers.ts';
+export {
+  asDate,
+  asMilliseconds,
+  inMilliseconds,
+  type Milliseconds,
+  type TemporalDuration,
+  type TemporalInstant,
+} from './temporal-arguments.ts';
 export { formatDuration, formatTime, parseDuration, parseTime } from './time-text.ts';
 export { afterContinuations, keepProcessAlive, nextTurn, type TimerHandle, type Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';

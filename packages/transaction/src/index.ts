@@ -120,6 +120,7 @@ export {
   type WatchOptions,
   type Where,
   whereOfTexts,
+  withTemporalTexts,
 } from '@flotilla/collection';
 export {
   type FailedJob,

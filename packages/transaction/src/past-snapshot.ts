@@ -10,7 +10,7 @@ import {
   timestampAfter,
   type UnknownTimes,
 } from '@flotilla/protocol';
-import { formatTime, parseDuration, parseTime } from '@flotilla/runtime';
+import { asDate, formatTime, parseDuration, parseTime } from '@flotilla/runtime';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { type CallTime, type ClientDependencies, SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import { earlierOf } from '@flotilla/txn-format';
@@ -39,7 +39,7 @@ export async function readerAt(
     throw new TransactionError('invalidArgument', 'at: cannot be combined with agoMs');
   }
   const wallMs = deps.runtime.clock.wallMs();
-  const namedMs = at === undefined ? undefined : timeOfOption(at, wallMs);
+  const namedMs = at === undefined ? undefined : timeOfOption(asDate(at), wallMs);
   const now = await time.timestamp(deps.timestamps);
   if (namedMs === undefined && agoMs === 0) return new SnapshotReader(now, deps);
   // After the timestamp, so that the history reaches up to it.

@@ -168,6 +168,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
       home: transactions.home,
       runtime,
       retryQueue,
+      clusterVersion: transactions.deps.clusterVersion,
       activity: new QueueActivity(),
       admission: transactions.deps.requests.admission,
       closeWaits: transactions.closeWaits,

@@ -11,7 +11,14 @@ import {
   runAsClosure,
 } from '@flotilla/collection';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
-import { backoffMs, type CloseOptions, CloseWaits, Closing, TransientMap } from '@flotilla/runtime';
+import {
+  backoffMs,
+  type CloseOptions,
+  CloseWaits,
+  Closing,
+  type TemporalInstant,
+  TransientMap,
+} from '@flotilla/runtime';
 import { ClusterVersionTracker, type SchedulerClient } from '@flotilla/scheduler-client';
 import {
   admit,
@@ -75,7 +82,7 @@ export interface SnapshotOptions {
    * snapshot has all commits up to the end of that millisecond, and also the entries that have expired since. A time that is no longer
    * kept rejects with the code `snapshotExpired`.
    */
-  readonly at?: Date | number | string | undefined;
+  readonly at?: Date | TemporalInstant | number | string | undefined;
   /** Accepts a state that is up to this many milliseconds old, which the nearest replicas then answer from. */
   readonly maxStaleMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;

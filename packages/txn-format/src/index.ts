@@ -155,9 +155,11 @@ export {
   dateOfSeconds,
   decodeStructured,
   isStructured,
+  isTemporalFormat,
   structuredContent,
   structuredMark,
 } from './structured-content.ts';
+export { durationUnits, type KeptTemporalName, keptTemporalNameOf, keptTemporalNames } from './temporal-tags.ts';
 export {
   earlierOf,
   isShortlyBefore,
@@ -173,7 +175,14 @@ export { fitsTuple, type TuplePart, tupleBehind, tuplePartsFrom, tuplePartsOf, t
 export { comparisonWith } from './values/comparison.ts';
 export { comparedContent } from './values/content.ts';
 export { asReadFromJson, asWrittenInJson, parseExactJson } from './values/json-digits.ts';
-export { type Comparable, isComparable, type Kind, kindOf, type OrderedTemporal } from './values/kind.ts';
+export {
+  type Comparable,
+  isComparable,
+  type Kind,
+  kindOf,
+  type OrderedTemporal,
+  temporalNames,
+} from './values/kind.ts';
 export { compareValues, identityOf, nanosecondsOf } from './values/order.ts';
 export { fieldAt, isFieldPath, namesOf, pathOf } from './values/path.ts';
 export { compareTimes, hasOrdinaryYear, type Time, timeOfField, timeOfLimit } from './values/time.ts';

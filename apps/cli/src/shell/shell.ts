@@ -5,6 +5,7 @@ import { type REPLEval, type REPLServer, Recoverable, type ReplOptions, start } 
 import { PassThrough, Writable } from 'node:stream';
 import { inspect, types } from 'node:util';
 import { keepProcessAlive, untilAborted, utf8TextOf } from '@flotilla/runtime';
+import { withTemporalTexts } from '@flotilla/transaction';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { lineEndOf, readLines } from '../load/line-reader.ts';
@@ -121,7 +122,9 @@ function startServer(scope: ShellScope, options: ReplOptions): REPLServer {
   const writer = (value: unknown): string => {
     // An error's stack is that of the library, which says nothing about the statement.
     if (types.isNativeError(value)) return errorText(value);
-    return isAsyncIterable(value) ? iterableHint : inspect(value, { depth: shownDepth, colors: options.useColors });
+    return isAsyncIterable(value)
+      ? iterableHint
+      : inspect(withTemporalTexts(value, shownDepth + 1), { depth: shownDepth, colors: options.useColors });
   };
   // In a context of its own, a statement's Date and Error would not be those of the library.
   const server = start({ ...options, useGlobal: true, writer });

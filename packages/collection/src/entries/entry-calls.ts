@@ -9,6 +9,8 @@ import {
   type CallTime,
   type ClientDependencies,
   KeyTurn,
+  needsTemporalValues,
+  requireFeature,
   reservationIn,
   TransactionError,
   yieldTo,
@@ -103,6 +105,8 @@ export async function writeEntry(
   time: CallTime,
   indexGeneration?: bigint,
 ): Promise<WrittenEntry> {
+  const requiring = needsTemporalValues(write.value) && requireFeature(deps.clusterVersion, 'temporalValues', time);
+  if (requiring) await requiring;
   const waiting = awaitKnownObstacle(deps, write.key, time);
   let overrules = waiting && (await waiting);
   let writeId = deps.leaderTimestamps.takeWriteIdFor(write.key)?.start;

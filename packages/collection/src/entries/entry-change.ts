@@ -1,11 +1,12 @@
 // The writes that depend on the entry as it is. A collection and a transaction run the same changes, each in its own way.
 
-import { isDeepStrictEqual, types } from 'node:util';
+import { types } from 'node:util';
 import type { kvrpcpb } from '@flotilla/protocol';
 import { isPlainObject } from '@flotilla/runtime';
 import { type BytePair, TransactionError } from '@flotilla/txn-client';
 import { contentOf, incremented } from '@flotilla/txn-format';
 import { invalid, shown, shownKind } from '../call-options.ts';
+import { isSameValue } from '../values/temporal-parts.ts';
 import type { CollectionShape } from './collection-shape.ts';
 import { refusalError } from './increment-bounds.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
@@ -40,8 +41,7 @@ export function updating<Value, Key>(
       throw invalid(`update of ${shape.describe(key)}: the function has returned undefined; ${advice}`);
     }
     // A function that ignores its argument replaces the value on purpose. A parameter with a default does not count in `length`.
-    const usesArgument = () =>
-      change.length > 0 || !isDeepStrictEqual(given, present && shape.decode(key, present.value));
+    const usesArgument = () => change.length > 0 || !isSameValue(given, present && shape.decode(key, present.value));
     if (isCollapsed(given, next) && usesArgument()) {
       const cause = `the function has returned ${shownKind(next)} in the place of an object`;
       const advice = 'return the whole value, as in (old) => ({ ...old, n: old.n + 1 }), or replace it with put';

@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { asDate, type TemporalInstant } from '@flotilla/runtime';
 import { entryValue, storedValue, withContent } from '@flotilla/txn-format';
 import { checkedTtl, invalid, shown } from '../call-options.ts';
 
@@ -6,8 +7,8 @@ import { checkedTtl, invalid, shown } from '../call-options.ts';
 export interface ExpiryOptions {
   /** The key expires this long after the write. */
   readonly ttlMs?: number | undefined;
-  /** The key expires at this time, given as a `Date` or as Unix time in milliseconds. A time that has passed removes the key. */
-  readonly expiresAt?: Date | number | undefined;
+  /** The key expires at this time, given as a `Date`, an `Instant` or Unix time in milliseconds. A time that has passed removes the key. */
+  readonly expiresAt?: Date | TemporalInstant | number | undefined;
   /** The key keeps the expiry that it has. */
   readonly keepTtl?: boolean | undefined;
 }
@@ -46,7 +47,7 @@ export function expiryOfWrite(call: 'put' | 'update' | 'increment', options: Exp
   return {
     keeps: keepTtl ?? (call === 'increment' || (call === 'update' && !hasTime)),
     ttlMs: ttlMs === undefined ? undefined : checkedTtl(ttlMs),
-    atMs: expiresAt === undefined ? undefined : checkedTime(expiresAt),
+    atMs: expiresAt === undefined ? undefined : checkedTime(asDate(expiresAt)),
   };
 }
 

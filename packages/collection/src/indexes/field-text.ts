@@ -1,16 +1,22 @@
 import { types } from 'node:util';
+import { temporalNames } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
+import { temporalOfOperand } from '../text/time-text.ts';
+import { textOfValue } from '../values/structured-value.ts';
 import type { IndexInfo, IndexPart } from './index-calls.ts';
 
 /**
- * A field of an index as people type it: `7`, `true`, `12n`, `0x00ff`, `Date(2024-05-01T12:00Z)`, or any other text as it is.
- * Double quotes make a text of any of these.
+ * A field of an index as people type it: `7`, `true`, `12n`, `0x00ff`, `Date(2024-05-01T12:00Z)`, `Temporal.PlainTime.from('09:30')`,
+ * or any other text as it is. Double quotes make a text of any of these.
  *
  * @throws {TransactionError} with code `invalidArgument` for a date that cannot be read.
  */
 export function fieldOfText(text: string): IndexPart {
   if (/^0x([0-9a-f]{2})*$/i.test(text)) return Buffer.from(text.slice(2), 'hex');
   if (/^-?\d+n$/.test(text)) return BigInt(text.slice(0, -1));
+  const [, className, operand] = /^Temporal\.(\w+)\.from\(['"]?(.*?)['"]?\)$/.exec(text) ?? [];
+  const name = temporalNames.find((one) => one === className);
+  if (name !== undefined) return temporalOfOperand(name, operand) as IndexPart;
   const [, time] = /^Date\((.*)\)$/.exec(text) ?? [];
   if (time !== undefined) {
     if (!isPossibleTime(time)) throw invalid(`${shown(text)} is no date; write it like Date(2024-05-01T12:00Z)`);
@@ -48,6 +54,7 @@ export function isPossibleTime(text: string): boolean {
 export function textOfField(field: IndexPart | null): string {
   if (types.isUint8Array(field)) return `0x${Buffer.from(field).toString('hex')}`;
   if (types.isDate(field)) return `Date(${field.toISOString()})`;
+  if (typeof field === 'object' && field !== null) return textOfValue(field);
   if (typeof field === 'bigint') return `${field}n`;
   return typeof field === 'number' ? String(field).replace('Infinity', '1e999') : JSON.stringify(field);
 }

@@ -1,12 +1,13 @@
 // The paths of a value's type, so that an index on a field which the type lacks does not compile.
 
+import type { TemporalDuration } from '@flotilla/runtime';
 import type { Comparable } from '@flotilla/txn-format';
 import type { Spelled, Steps } from '../rows/path.ts';
 
 /** What an index can sort by: a string, a number, a bigint, a boolean, bytes, a Date, or a Temporal value that has an order. */
 export type IndexPart = Comparable;
 
-type Leaf = IndexPart | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> | RegExp;
+type Leaf = IndexPart | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> | RegExp | TemporalDuration;
 
 type PathsOf<Value, Depth extends readonly unknown[]> = unknown extends Value
   ? string

@@ -1,10 +1,11 @@
 // The types of `patch`, by which a path that the values lack, or a value of another type, does not compile.
+import type { TemporalDuration } from '@flotilla/runtime';
 import type { Comparable } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import type { ExpiryOptions } from '../entries/write-expiry.ts';
 import type { Spelled } from '../rows/path.ts';
 
-type Leaf = Comparable | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> | RegExp;
+type Leaf = Comparable | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> | RegExp | TemporalDuration;
 
 /** A field by its path. Below five levels, and within a value of unknown type, any path goes. */
 interface Field<Path extends string, Type, IsOptional> {

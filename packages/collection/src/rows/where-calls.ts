@@ -1,9 +1,10 @@
 // The types of `where` and `aggregate`, by which a path that the values lack, or a value of another type, does not compile.
+import type { TemporalDuration } from '@flotilla/runtime';
 import type { Comparable, OrderedTemporal, TuplePart } from '@flotilla/txn-format';
 import type { Compared, OfElements, Operator, Widened } from './operators.ts';
 import type { Spelled, Steps } from './path.ts';
 
-type Leaf = Comparable | ReadonlyMap<unknown, unknown> | RegExp;
+type Leaf = Comparable | ReadonlyMap<unknown, unknown> | RegExp | TemporalDuration;
 type List<Item> = readonly Item[] | ReadonlySet<Item>;
 type ElementOf<Field> = Field extends List<infer Item> ? Item : Field;
 

@@ -1,11 +1,19 @@
 // A typed day may stand for a Date or a string, and typed digits for a number or a bigint. A range of an index has bounds of one type, so
 // the entries at both ends of the index decide.
-import { types } from 'node:util';
-import { decodedContent, namesOf, valueAt } from '@flotilla/txn-format';
+
+import { decodedContent, type KeptTemporalName, kindOf, namesOf, valueAt } from '@flotilla/txn-format';
 import { fieldsOfTexts } from '../indexes/field-text.ts';
 import type { IndexInfo, IndexPart } from '../indexes/index-calls.ts';
+import { temporalOf } from '../values/temporal-parts.ts';
 import type { CollectionSample } from './collection-kinds.ts';
 import { dateOfIso, dateOfText, exactSpellingsOf, looksLikeTime } from './time-text.ts';
+
+const temporalNamesByKind = new Map<unknown, KeptTemporalName>([
+  ['instant', 'Instant'],
+  ['plainDate', 'PlainDate'],
+  ['plainDateTime', 'PlainDateTime'],
+  ['plainTime', 'PlainTime'],
+]);
 
 /** As `fieldsOfTexts`, with times and whole numbers as the index's entries have them. @throws {TransactionError} with code `invalidArgument`. */
 export async function boundOfTexts(
@@ -20,8 +28,13 @@ export async function boundOfTexts(
     const stored = path === undefined ? [] : values.flatMap((value) => valueAt(value, namesOf(path)) ?? []);
     if (stored.length === 0) return field;
     if (/^-?\d+$/.test(text) && stored.every((one) => typeof one === 'bigint')) return BigInt(text);
+    const temporalName = temporalNamesByKind.get(kindOf(stored[0]));
+    if (temporalName !== undefined && field === text && stored.every((one) => kindOf(one) === kindOf(stored[0]))) {
+      const time = temporalOf(temporalName, text);
+      if (time !== undefined) return time as IndexPart;
+    }
     if (!looksLikeTime(text)) return field;
-    if (stored.every((one) => types.isDate(one))) return dateOfText(text);
+    if (stored.every((one) => kindOf(one) === 'instant')) return dateOfText(text);
     if (!stored.every(isUtcText)) return field;
     const date = dateOfText(text);
     return exactSpellingsOf(date).find((one) => one.length === stored[0]?.length) ?? date.toISOString();

@@ -2,13 +2,16 @@
 //
 //   {"$date": "2024-05-01T12:00:00.000Z"}    {"$bigint": "12"}    {"$bytes": "AP8="}    {"$number": "NaN"}    {"$undefined": true}
 //   {"$set": [1]}    {"$map": [["a", 1]]}    {"$regexp": ["a+", "i"]}    {"$Float32Array": [1.5]}
+//   {"$Temporal.PlainDate": "2024-05-01"}    {"$Temporal.Duration": "PT1H"}    {"$Temporal.Duration": {"milliseconds": 1500}}
 //
 // An object of the user's that looks like one of these stands inside {"$object": …}.
 
 import { types } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime';
+import { keptTemporalNameOf, keptTemporalNames } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
-import { dateOfIso } from './time-text.ts';
+import { temporalOf, temporalOperandOf } from '../values/temporal-parts.ts';
+import { dateOfIso, temporalForms } from './time-text.ts';
 import { typedArrayOf, typedArrays } from './value-text.ts';
 
 const noValue = Symbol('no value');
@@ -24,6 +27,7 @@ const operandForms: Readonly<Record<string, string>> = {
   $map: 'a list of pairs, such as [["a", 1]]',
   $regexp: 'its source and its flags, such as ["a+", "i"]',
   $object: 'an object',
+  ...Object.fromEntries(keptTemporalNames.map((name) => [`$Temporal.${name}`, temporalForms[name]])),
 };
 const base64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
@@ -38,6 +42,10 @@ const readers = new Map<string, (operand: unknown) => unknown>([
   ['$map', (list) => (Array.isArray(list) && list.every(isPair) ? new Map(list.map(pairOfTypedJson)) : noValue)],
   ['$regexp', (pair) => (isPair(pair) ? regExpOf(pair) : noValue)],
   ['$object', (object) => (isPlainObject(object) ? withFields(object, valueOfTypedJson) : noValue)],
+  ...keptTemporalNames.map((name): [string, (operand: unknown) => unknown] => [
+    `$Temporal.${name}`,
+    (operand) => temporalOf(name, operand) ?? noValue,
+  ]),
   ...[...typedArrays.keys()].map((name): [string, (list: unknown) => unknown] => [
     `$${name}`,
     (list) => (Array.isArray(list) ? typedArrayOf(name, list.map(valueOfTypedJson)) : noValue),
@@ -58,6 +66,8 @@ export function typedJsonOf(value: unknown): unknown {
   if (types.isMap(value)) return { $map: [...value].map(typedJsonOf) };
   if (types.isRegExp(value)) return { $regexp: [value.source, value.flags] };
   if (types.isTypedArray(value)) return { [`$${value[Symbol.toStringTag]}`]: [...value].map(typedJsonOf) };
+  const temporalName = keptTemporalNameOf(value);
+  if (temporalName !== undefined) return { [`$Temporal.${temporalName}`]: temporalOperandOf(value) };
   const object = withFields(value, typedJsonOf);
   return markOf(value) === undefined ? object : { $object: object };
 }

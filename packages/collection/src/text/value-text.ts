@@ -1,8 +1,9 @@
 // Reads values as tools show them: JSON, and the notation in which Node prints a structured value. Nothing is evaluated.
+import { type KeptTemporalName, keptTemporalNames } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import { fieldOfText } from '../indexes/field-text.ts';
 import { encodeTuple, type TupleKey } from '../values/tuple-key.ts';
-import { dateOfText } from './time-text.ts';
+import { dateOfText, temporalOfOperand } from './time-text.ts';
 
 /** The functions that a text may call, by their names. */
 export type TextCalls = ReadonlyMap<string, (...operands: never[]) => unknown>;
@@ -33,6 +34,7 @@ const tokens = {
   name: /[\p{ID_Start}_$][\p{ID_Continue}$]*/uy,
   digits: /\d+/y,
   time: /(?:\d{4}|[+-]\d{6})-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)/y,
+  temporal: new RegExp(`Temporal\\.(?:${keptTemporalNames.join('|')})\\.from\\(`, 'y'),
   invalidDate: /Invalid Date/y,
   field: /Date\([^()]*\)|0x(?:[0-9a-fA-F]{2})*\b|-?\d+n/y,
   number: /-?(?:Infinity|(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)/y,
@@ -86,6 +88,8 @@ class ValueReader {
     const time = this.#token(tokens.time);
     if (time !== undefined) return dateOfText(time);
     if (this.#token(tokens.invalidDate) !== undefined) return new Date(Number.NaN);
+    const temporal = this.#token(tokens.temporal)?.split('.')[1] as KeptTemporalName | undefined;
+    if (temporal !== undefined) return temporalOfOperand(temporal, this.#before(')', inner()));
     const field = this.#token(tokens.field);
     if (field !== undefined) return field.startsWith('Date') ? dateOfText(field.slice(5, -1)) : fieldOfText(field);
     const number = this.#token(tokens.number);

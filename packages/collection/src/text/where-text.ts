@@ -36,7 +36,7 @@ export function whereOfTexts(texts: readonly string[]): Where {
 
 /** Whether a string needs quotes to be the value of a comparison. */
 export function needsQuotes(text: string): boolean {
-  if (/^(?:$|null$|Date\(|[\s'"=<>~])|\s$/.test(text) || furtherCondition.test(text)) return true;
+  if (/^(?:$|null$|Date\(|Temporal\.\w+\.from\(|[\s'"=<>~])|\s$/.test(text) || furtherCondition.test(text)) return true;
   return looksLikeTime(text) ? dateOfIso(text) === undefined : fieldOfText(text) !== text;
 }
 

@@ -2,6 +2,7 @@
 
 import { inspect } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime';
+import { withTemporalTexts } from './temporal-parts.ts';
 
 /**
  * For each element of `after`, the position of its origin in `before`; `undefined` for a new element, and for one that is in doubt.
@@ -53,5 +54,11 @@ function namesIn(elements: readonly unknown[]): Set<string> {
 function lookOf(fields: readonly unknown[]): string {
   if (fields.every(isFlat))
     return fields.map((field) => (typeof field === 'string' ? JSON.stringify(field) : String(field))).join();
-  return inspect(fields, { depth: null, maxArrayLength: null, maxStringLength: null, sorted: true, compact: true });
+  return inspect(withTemporalTexts(fields), {
+    depth: null,
+    maxArrayLength: null,
+    maxStringLength: null,
+    sorted: true,
+    compact: true,
+  });
 }

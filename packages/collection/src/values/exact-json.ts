@@ -4,7 +4,8 @@ import { encodeExactly, instanceText, isPlainArray, type ValueFormat } from './v
 
 const json: ValueFormat = {
   name: 'JSON',
-  advice: " (with values: 'structured', a collection also keeps Date, Map, Set, bigints and bytes)",
+  advice:
+    " (with values: 'structured', a collection also keeps Date, Temporal's times and durations, Map, Set, bigints and bytes)",
   // `JSON.parse` reads any depth.
   maxDepth: Number.POSITIVE_INFINITY,
   flawOfPrimitive(value, isProperty) {

@@ -3,7 +3,15 @@
 import buffer from 'node:buffer';
 import { inspect, types } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime';
-import { dateOfSeconds, decodeStructured, isGivenRawJson, isStructured, structuredContent } from '@flotilla/txn-format';
+import {
+  dateOfSeconds,
+  decodeStructured,
+  isGivenRawJson,
+  isStructured,
+  keptTemporalNameOf,
+  structuredContent,
+} from '@flotilla/txn-format';
+import { withTemporalTexts } from './temporal-parts.ts';
 import { encodeExactly, instanceText, isOfBuiltIn, isPlainArray, type ValueFormat } from './value-flaw.ts';
 
 const typedArrays = /^((Big)?(Int|Uint)(8|16|32|64)|Uint8Clamped|Float(32|64))Array$/;
@@ -39,6 +47,8 @@ function isKeptInstance(value: object): boolean {
   if (types.isMap(value)) return isOfBuiltIn(value, 'Map');
   if (types.isSet(value)) return isOfBuiltIn(value, 'Set');
   if (types.isRegExp(value)) return isOfBuiltIn(value, 'RegExp');
+  const temporalName = keptTemporalNameOf(value);
+  if (temporalName !== undefined) return isOfBuiltIn(value, temporalName);
   if (!types.isTypedArray(value)) return false;
   return typedArrays.test(value[Symbol.toStringTag]) && isOfBuiltIn(value, value[Symbol.toStringTag]);
 }
@@ -66,7 +76,11 @@ export function textOfValue(value: unknown, width = Number.POSITIVE_INFINITY): s
   const { INSPECT_MAX_BYTES: limit } = limited;
   limited.INSPECT_MAX_BYTES = Number.POSITIVE_INFINITY;
   try {
-    return inspect(value, { ...whole, breakLength: width, compact: Number.isFinite(width) ? 3 : true });
+    return inspect(withTemporalTexts(value), {
+      ...whole,
+      breakLength: width,
+      compact: Number.isFinite(width) ? 3 : true,
+    });
   } finally {
     limited.INSPECT_MAX_BYTES = limit;
   }

@@ -4,10 +4,11 @@
 // Invariant: a field that the schema has not checked is stored only with a value that the entry has already. It is never given to an
 // object that lacks it, except to the whole value, whose identity is the key.
 
-import { isDeepStrictEqual, types } from 'node:util';
+import { types } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime';
 import { invalid } from '../call-options.ts';
 import { originsOf } from './element-origins.ts';
+import { isSameValue } from './temporal-parts.ts';
 import { pathOf } from './value-flaw.ts';
 import { copyOf, elementsOf, fieldOf, objectsIn, type Path, placeOf, withElements } from './value-parts.ts';
 import type { SchemaResult, ValueSchema } from './value-schema.ts';
@@ -211,5 +212,5 @@ function fieldsIn(value: unknown, place = '', fields = new Map<string, unknown[]
 }
 
 function isSame(one: unknown, other: unknown): boolean {
-  return one === other || (typeof one !== 'string' && isDeepStrictEqual(one, other));
+  return one === other || (typeof one !== 'string' && isSameValue(one, other));
 }

@@ -1,7 +1,8 @@
 // Compares a value with a schema's output for it, part by part.
 
-import { isDeepStrictEqual, types } from 'node:util';
+import { types } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime';
+import { isSameValue } from './temporal-parts.ts';
 import { isOfBuiltIn, isPlainArray, pathOf, strayKeyOf } from './value-flaw.ts';
 
 /** The way to a part of a value. */
@@ -43,10 +44,10 @@ export function storedPartsOf(stored: unknown): (path: Path, part: unknown) => b
     );
   return (path, part) => {
     if (part === undefined) return false;
-    if (isDeepStrictEqual(part, partAt(stored, path))) return true;
+    if (isSameValue(part, partAt(stored, path))) return true;
     const name = placeOf(path);
     const parts = known.getOrInsertComputed(name, () => new Set(partsAt(path)));
-    return typeof part === 'object' ? [...parts].some((one) => isDeepStrictEqual(one, part)) : parts.has(part);
+    return typeof part === 'object' ? [...parts].some((one) => isSameValue(one, part)) : parts.has(part);
   };
 }
 

@@ -4,9 +4,12 @@
 // output alone (a default, trimming) is applied, and so is a clock. One that changes its output again (euros to cents, a hash) is a conversion.
 // A part that the change has left alone is not converted again. Nobody can tell whether a changed part is converted already, so that is refused,
 // and so are the cases in which a part's output depends on other parts. Do not extend these rules: `updateSchema` is the answer to further cases.
-import { isDeepStrictEqual, types } from 'node:util';
+
+import { types } from 'node:util';
+import { asDate } from '@flotilla/runtime';
 import type { SchemaIssue } from '@flotilla/txn-client';
 import { invalid } from '../call-options.ts';
+import { isSameValue } from './temporal-parts.ts';
 import { pathOf } from './value-flaw.ts';
 import { copyOf, leftOut, merged, opened, type Path, partAt, placeOf, storedPartsOf } from './value-parts.ts';
 import { outputOf, type SchemaResult, stepsOf, type ValueSchema } from './value-schema.ts';
@@ -28,12 +31,12 @@ const sameMoment = 1e-6;
 export async function revisedOutput(schema: ValueSchema, stored: unknown, given: unknown): Promise<unknown> {
   const first = await schema['~standard'].validate(copyOf(given));
   const once = outputOf(first, first.issues && hintAt(first.issues, stored, given));
-  if (isDeepStrictEqual(once, given)) return once;
+  if (isSameValue(once, given)) return once;
   const second = await trial(schema, once);
   const converted: ConvertedPart[] = [];
   /** What the function's result is after the transforms that leave their output alone. */
   const tidied = merged([], given, once, (path, before, after) => {
-    if (isDeepStrictEqual(before, after) || second.gives(path, after)) return after;
+    if (isSameValue(before, after) || second.gives(path, after)) return after;
     converted.push({ path, before, after });
     return before;
   });
@@ -60,13 +63,13 @@ export async function revisedOutput(schema: ValueSchema, stored: unknown, given:
     if (isTime && time <= timeBetween && timeBetween <= lastTime) return true;
     const isSteady = isTime || again.gives(path, after);
     const ignoresInput = second.isValid && ofStored.gives(path, second.at(path));
-    if (!isSteady && (isNumber(after) || types.isDate(after) || ignoresInput)) return true;
+    if (!isSteady && (isNumber(after) || types.isDate(asDate(after)) || ignoresInput)) return true;
     if (isStored(path, opened(before))) {
       // An unchanged part of which the schema now makes something else is computed from changed ones.
       const timeOfStored = timeOf(ofStored.at(path));
       const isSame = isTime ? time <= timeOfStored && timeOfStored <= lastTime : ofStored.gives(path, after);
       const isStale = isSteady && ofStored.isValid && !isSame;
-      if (isStale && isDeepStrictEqual(opened(before), partAt(old, path))) throw undecidable(path, 'moves or computes');
+      if (isStale && isSameValue(opened(before), partAt(old, path))) throw undecidable(path, 'moves or computes');
       return false;
     }
     // A default, or an input of a type that no stored part has, is certainly not converted yet.
@@ -86,16 +89,14 @@ export async function withUntouchedParts(
   { given, output, stored }: Readonly<Record<'stored' | 'given' | 'output', unknown>>,
   isPatch: boolean,
 ): Promise<unknown> {
-  if (isDeepStrictEqual(given, output)) return output;
+  if (isSameValue(given, output)) return output;
   const old = opened(stored);
   // A function may move elements, and a patch cannot.
-  const isStored = isPatch
-    ? (path: Path, part: unknown) => isDeepStrictEqual(part, partAt(old, path))
-    : storedPartsOf(old);
+  const isStored = isPatch ? (path: Path, part: unknown) => isSameValue(part, partAt(old, path)) : storedPartsOf(old);
   const untouched = new Set<string>();
   merged([], given, output, (path, before, after) => {
     const isTime = mayBeClock(before, after) || (!isPatch && isLaterText(before, after));
-    const isAltered = !isDeepStrictEqual(before, after) && !isTime;
+    const isAltered = !isSameValue(before, after) && !isTime;
     if (isAltered && isStored(path, opened(before))) untouched.add(pathOf(path));
   });
   if (untouched.size === 0) return output;
@@ -113,7 +114,7 @@ export async function withUntouchedParts(
   return merged([], given, output, (path, before, after) => {
     if (!untouched.has(pathOf(path)) || sorted.has(placeOf(path))) return after;
     const [from, to] = [opened(before), opened(after)];
-    const isAlike = (part: ConvertedPart) => isDeepStrictEqual(part.before, from) && isDeepStrictEqual(part.after, to);
+    const isAlike = (part: ConvertedPart) => isSameValue(part.before, from) && isSameValue(part.after, to);
     if (!(isPatch ? ofStored.gives(path, after) : byPlace.get(placeOf(path))?.some(isAlike))) return after;
     return before === undefined && typeof path.at(-1) === 'string' ? leftOut : before;
   });
@@ -128,7 +129,7 @@ export async function withUntouchedParts(
 export function outputOfRead(schema: ValueSchema, read: unknown, output: unknown, stored?: () => unknown): unknown {
   const changed: ConvertedPart[] = [];
   merged([], read, output, (path, before, after) => {
-    const isChanged = before !== undefined && !isDeepStrictEqual(before, after);
+    const isChanged = before !== undefined && !isSameValue(before, after);
     if (isChanged && !mayBeClock(before, after)) changed.push({ path, before, after });
   });
   if (changed.length === 0) return output;
@@ -169,7 +170,7 @@ async function trial(schema: ValueSchema, value: unknown) {
     isValid: result.issues === undefined,
     at: (path: Path) => partAt(output, path),
     gives: (path: Path, part: unknown) =>
-      result.issues === undefined && isDeepStrictEqual(opened(part), partAt(output, path)),
+      result.issues === undefined && isSameValue(opened(part), partAt(output, path)),
     refuses: (path: Path) => refused.some((other) => other.every((step, at) => at >= path.length || step === path[at])),
   };
 }
@@ -197,7 +198,7 @@ function isLaterText(before: unknown, after: unknown): boolean {
 
 /** A part as a number that grows with time; NaN if it is neither a number nor a date, nor the text of either. */
 function timeOf(part: unknown): number {
-  if (typeof part !== 'string') return isNumber(part) || types.isDate(part) ? Number(part) : Number.NaN;
+  if (typeof part !== 'string') return isNumber(part) || types.isDate(asDate(part)) ? Number(asDate(part)) : Number.NaN;
   if (/^\d{10,13}$/.test(part)) return Number(part);
   return /\d\d:\d\d:\d\d/.test(part) ? Date.parse(part) : Number.NaN;
 }
