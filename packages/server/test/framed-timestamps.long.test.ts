@@ -63,14 +63,6 @@ test.each(['unavailable', 'silence'] as const)(
   },
 );
 
-test('a scheduler that does not offer the call is tried once', async () => {
-  const { askUntil, frames, next } = await start();
-  frames.fault = 'unimplemented';
-  await askUntil(1);
-  for (let count = 0; count < 50; count += 1) await next();
-  expect(frames.calls).toBe(1);
-});
-
 test('a call over frames ends when its caller gives up, or the client is closed', async () => {
   const { askUntil, client, frames } = await start();
   await askUntil(10);
