@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { Deadline, type DeadlineErrors, isUsableSignal, type Runtime } from '@flotilla/runtime';
+import { Deadline, type DeadlineErrors, isUsableSignal, type Milliseconds, type Runtime } from '@flotilla/runtime';
 import { CancelledError, type ClientError, DeadlineExceededError, InvalidArgumentError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
 
@@ -8,7 +8,7 @@ export interface CallOptions {
   /** Gives the call up. A write that was already sent then ends with `outcomeUnknown`. */
   readonly signal?: AbortSignal | undefined;
   /** The whole time of the call, retries included, in milliseconds. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
 }
 
 /** The error of a call whose time is over. */
@@ -27,7 +27,7 @@ export class CallDeadline extends Deadline<ClientError> {
   constructor(
     { config, runtime }: { readonly config: RawClientConfig; readonly runtime: Runtime },
     { signal, timeoutMs = config.requestTimeoutMs }: CallOptions = {},
-    startMs?: number,
+    startMs?: Milliseconds,
   ) {
     if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0)) {
       throw new InvalidArgumentError(`timeoutMs: must be a number of at least 0, got ${inspect(timeoutMs)}`);

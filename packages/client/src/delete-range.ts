@@ -46,10 +46,10 @@ export interface RangeDeleter {
 export async function deleteRange(
   client: RangeDeleter,
   range: DeletedRange,
-  options: DeleteRangeOptions = {},
+  given: DeleteRangeOptions = {},
 ): Promise<number> {
   checkRange(range);
-  checkOptions(options);
+  const options = checkOptions(given);
   const { all, end, start } = range ?? {};
   if (all !== true && (start?.length ?? 0) === 0 && (end?.length ?? 0) === 0) {
     throw new InvalidArgumentError('deleteRange: the range has no bounds; pass `all: true` to delete every key');

@@ -118,10 +118,10 @@ class RoutingRawClient implements RawClient {
     name: KeyOperation,
     userKey: Uint8Array,
     value: Uint8Array | undefined,
-    options: RawCallOptions | undefined,
+    given: RawCallOptions | undefined,
   ): Promise<Uint8Array | undefined> {
     try {
-      checkOptionsOf[name](options ?? undefined);
+      const options = checkOptionsOf[name](given ?? undefined);
       const key = this.#inner(userKey);
       const own = name === 'put' ? this.#ownValue(value as Uint8Array) : undefined;
       return this.#send(new KeyRequest(name, key, options?.columnFamily, own), options ?? undefined);
@@ -139,10 +139,10 @@ class RoutingRawClient implements RawClient {
   }
 
   /** Not a generator, which would look at the bounds only when its first page is asked for. */
-  scanPages(range?: ScanRange, options: ScanOptions = {}): AsyncGenerator<Pair[]> {
+  scanPages(range?: ScanRange, given: ScanOptions = {}): AsyncGenerator<Pair[]> {
     const flaw = rangeFlawOf(range, scanBounds);
     if (flaw !== undefined) throw new InvalidArgumentError(`scan: ${flaw}`);
-    checkOptionsOf.scan(options ?? undefined);
+    const options = checkOptionsOf.scan(given ?? undefined);
     const { start, end, limit, reverse } = range ?? {};
     return this.#pages(withOwnBytes({ start, end, limit, reverse }), options ?? {});
   }
@@ -154,8 +154,8 @@ class RoutingRawClient implements RawClient {
     for await (const page of pages) yield this.#space.outerPairs(page);
   }
 
-  async getMany(keys: readonly Uint8Array[], options: BatchOptions = {}): Promise<(Uint8Array | undefined)[]> {
-    checkOptionsOf.getMany(options);
+  async getMany(keys: readonly Uint8Array[], given: BatchOptions = {}): Promise<(Uint8Array | undefined)[]> {
+    const options = checkOptionsOf.getMany(given);
     const innerKeys = [...keys].map((key) => this.#inner(key));
     const values = new Array<Uint8Array | undefined>(innerKeys.length).fill(undefined);
     await runBounded(innerKeys, concurrencyOf(options, this.#config.batchConcurrency), async (key, index) => {
@@ -164,15 +164,15 @@ class RoutingRawClient implements RawClient {
     return values;
   }
 
-  async putMany(pairs: Items<Pair>, options: BatchOptions = {}): Promise<number> {
-    checkOptionsOf.putMany(options);
+  async putMany(pairs: Items<Pair>, given: BatchOptions = {}): Promise<number> {
+    const options = checkOptionsOf.putMany(given);
     return this.#writeMany(pairs, options, ({ key, value }) => {
       return { key: this.#inner(key), value: this.#ownValue(value) };
     });
   }
 
-  async deleteMany(keys: Items<Uint8Array>, options: BatchOptions = {}): Promise<number> {
-    checkOptionsOf.deleteMany(options);
+  async deleteMany(keys: Items<Uint8Array>, given: BatchOptions = {}): Promise<number> {
+    const options = checkOptionsOf.deleteMany(given);
     return this.#writeMany(keys, options, (key) => {
       return { key: this.#inner(key), value: undefined };
     });
@@ -182,22 +182,22 @@ class RoutingRawClient implements RawClient {
     return deleteRange(this, range, options);
   }
 
-  async storeReports(options: CallOptions = {}): Promise<readonly StoreReport[]> {
-    checkOptionsOf.storeReports(options);
+  async storeReports(given: CallOptions = {}): Promise<readonly StoreReport[]> {
+    const options = checkOptionsOf.storeReports(given);
     return fetchStoreReports(this.#parts, options);
   }
 
   async regionHash(
     storeId: number,
     request: flotillapb.RegionHashRequest,
-    options: CallOptions = {},
+    given: CallOptions = {},
   ): Promise<RegionHashReport> {
-    checkOptionsOf.regionHash(options);
+    const options = checkOptionsOf.regionHash(given);
     return fetchRegionHash(this.#parts, storeId, request, options);
   }
 
-  async takeCut(options: CallOptions = {}): Promise<BackupSnapshot> {
-    checkOptionsOf.takeCut(options);
+  async takeCut(given: CallOptions = {}): Promise<BackupSnapshot> {
+    const options = checkOptionsOf.takeCut(given);
     return takeBackupSnapshot(this.#parts, options);
   }
 

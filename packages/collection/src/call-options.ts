@@ -1,5 +1,13 @@
 import { inspect, types } from 'node:util';
-import { isAbortSignal, type KnownOptions, optionsFlawOf, rangeFlawOf } from '@flotilla/runtime';
+import {
+  asMilliseconds,
+  inMilliseconds,
+  isAbortSignal,
+  type KnownOptions,
+  type Milliseconds,
+  optionsFlawOf,
+  rangeFlawOf,
+} from '@flotilla/runtime';
 import { checkMs, TransactionError } from '@flotilla/txn-client';
 import { readableTextOf, tuplePartsOf, tupleTextOf } from '@flotilla/txn-format';
 import { withTemporalTexts } from './values/temporal-parts.ts';
@@ -9,7 +17,7 @@ export interface CollectionCallOptions {
   /** Gives the call up. */
   readonly signal?: AbortSignal | undefined;
   /** The whole time of the call. A scan, a count and a clear have it for each of their requests. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
 }
 
 /** The names of `CollectionCallOptions`. */
@@ -21,7 +29,7 @@ export interface ReadOptions extends CollectionCallOptions {
    * Accepts a snapshot that is up to this many milliseconds old, which the nearest replica then answers from. The snapshot is never older than
    * what this client has written there, or has read before.
    */
-  readonly maxStaleMs?: number | undefined;
+  readonly maxStaleMs?: Milliseconds | undefined;
 }
 
 /** The names of `ReadOptions`. */
@@ -63,20 +71,27 @@ export function shownOwnKey(key: unknown): string {
   return shown(readableTextOf(key) ?? (tupleTextOf(key) === undefined ? key : tuplePartsOf(key)));
 }
 
-/** @throws {TransactionError} with code `invalidArgument` for what is no object of options, and for an unknown option, by its name. */
-export function checkOptions(call: string, options: unknown, known: object): void {
-  if (options === undefined) return;
+/**
+ * Gives the options with milliseconds for each Duration.
+ *
+ * @throws {TransactionError} with code `invalidArgument` for what is no object of options, and for an unknown option, by its name.
+ */
+export function checkOptions<Options>(call: string, options: Options, known: object): Options {
+  if (options === undefined) return options;
   const flaw = optionsFlawOf(options, known);
   if (flaw !== undefined) throw invalid(`${call}: ${flaw}`);
-  checkLimits(options as ReadOptions);
+  return checkedLimits(options);
 }
 
-function checkLimits({ maxStaleMs, signal, timeoutMs }: ReadOptions): void {
+function checkedLimits<Options>(given: Options): Options {
+  const options = inMilliseconds(given, invalid);
+  const { maxStaleMs, signal, timeoutMs } = options as ReadOptions;
   checkMs('maxStaleMs', maxStaleMs);
   if (signal !== undefined && !isAbortSignal(signal)) throw invalid('signal: must be an AbortSignal');
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
     throw invalid(`timeoutMs: must be a number above 0, got ${shown(timeoutMs)}`);
   }
+  return options;
 }
 
 const viewAdvice = {
@@ -94,14 +109,15 @@ export function refuseOptions(call: string, options: unknown): void {
 }
 
 /** As `checkOptions`, for the bounds of a range. What would select everything by mistake is refused too. */
-export function checkRange(call: string, range: unknown, known: object): void {
+export function checkRange<Range>(call: string, range: Range, known: object): Range {
   const flaw = rangeFlawOf(range, known);
   if (flaw !== undefined) throw invalid(`${call}: ${flaw}`);
-  if (range !== undefined) checkLimits(range as ReadOptions);
+  return range === undefined ? range : checkedLimits(range);
 }
 
 /** A time to live in whole milliseconds. @throws {TransactionError} with code `invalidArgument`. */
-export function checkedTtl(ttlMs: unknown): number {
+export function checkedTtl(given: unknown): number {
+  const ttlMs = asMilliseconds('ttlMs', given, invalid);
   if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= maxSpanMs) return Math.ceil(ttlMs);
   throw invalid(`ttlMs: must be a number of milliseconds above 0 and up to a hundred years, got ${shown(ttlMs)}`);
 }

@@ -1,3 +1,4 @@
+import type { Milliseconds } from '@flotilla/runtime';
 import type { CollectionCallOptions, ReadOptions } from './call-options.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
 import type { Entry } from './entries/entry.ts';
@@ -49,7 +50,7 @@ export interface CollectionBase<Value = unknown, Key = string, Input = Value> {
    */
   increment(key: Key, ...step: [] | [by: number, options?: Options<IncrementOptions> | undefined]): Promise<number>;
   /** Sets a new expiry; resolves with whether the key exists. */
-  touch(key: Key, ttlMs: number, options?: Options): Promise<boolean>;
+  touch(key: Key, ttlMs: Milliseconds, options?: Options): Promise<boolean>;
   /** Applies all writes or none, and resolves with their version. @throws {ConditionError} */
   batch(writes: readonly BatchWrite<Input, Key>[], options?: Options): Promise<string>;
   /** The entries of one snapshot, in the order of their keys. */

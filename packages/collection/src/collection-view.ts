@@ -108,9 +108,12 @@ export class CollectionView<Value, Key = string> {
     range?: KeyRange<Bound<Key>> & PageOptions<Value, Key> & WhereOption<Same> & ListingOptions<Same, Total>,
   ): Promise<ListedPage<Value, Key, Total>>;
   page(range?: KeyRange<Bound<Key>> & PageOptions<Value, Key>): Promise<Page<Value, Key>>;
-  async page(range: KeyRange<Bound<Key>> & PageOptions<Value, Key> = {}, options?: unknown): Promise<Page<Value, Key>> {
+  async page(
+    givenRange: KeyRange<Bound<Key>> & PageOptions<Value, Key> = {},
+    options?: unknown,
+  ): Promise<Page<Value, Key>> {
     refuseOptions('page', options);
-    checkRange('page', range, { ...scanOptions, ...pageOptions, ...listingOptions });
+    const range = checkRange('page', givenRange, { ...scanOptions, ...pageOptions, ...listingOptions });
     const shape = this.#shape;
     const pager = new Pager(range);
     const stored = shape.storedRange(range, range.reverse);
@@ -156,9 +159,14 @@ export class CollectionView<Value, Key = string> {
     return observed(view, subjectOf(this)?.index(name));
   }
 
-  async #aggregate(call: string, range: KeyRange<Bound<Key>>, known: object, options: unknown): Promise<Aggregation> {
+  async #aggregate(
+    call: string,
+    givenRange: KeyRange<Bound<Key>>,
+    known: object,
+    options: unknown,
+  ): Promise<Aggregation> {
     refuseOptions(call, options);
-    checkRange(call, range, { ...boundOptions, ...known });
+    const range = checkRange(call, givenRange, { ...boundOptions, ...known });
     const stored = this.#shape.storedRange(range);
     const aggregation = new Aggregation(this.#shape, range);
     const coming = this.#reader(stored);
@@ -177,14 +185,14 @@ export class CollectionView<Value, Key = string> {
 
   #walk<Item>(
     call: 'scan' | 'keys',
-    range: EntryRange<Bound<Key>>,
+    givenRange: EntryRange<Bound<Key>>,
     options: unknown,
     itemOf: (pair: BytePair) => Item,
   ): AsyncGenerator<Item> {
     const reader = this.#reader;
     return preparedNow(() => {
       refuseOptions(call, options);
-      checkRange(call, range, scanOptions);
+      const range = checkRange(call, givenRange, scanOptions);
       const limit = checkedLimit(range);
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
       return itemsOf(reader, stored, selectorOf(this.#shape, range), limit, itemOf);
@@ -251,16 +259,16 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   }
 
   /** Reads a key and keeps others from writing it until the transaction ends. */
-  async getForUpdate(key: Key, options: LockOptions = {}): Promise<Value | undefined> {
-    checkOptions('getForUpdate', options, { waitMs: true });
+  async getForUpdate(key: Key, given: LockOptions = {}): Promise<Value | undefined> {
+    const options = checkOptions('getForUpdate', given, { waitMs: true });
     const storedKey = this.#shape.storedKey(key);
     const value = await this.#writer.lock(storedKey, options);
     return value && decodeSeen(this.#shape, this.#seen, storedKey, value);
   }
 
   /** As `getForUpdate` for a list, with one request for each region. The values have the order of the keys. */
-  async getManyForUpdate(keys: readonly Key[], options: LockOptions = {}): Promise<(Value | undefined)[]> {
-    checkOptions('getManyForUpdate', options, { waitMs: true });
+  async getManyForUpdate(keys: readonly Key[], given: LockOptions = {}): Promise<(Value | undefined)[]> {
+    const options = checkOptions('getManyForUpdate', given, { waitMs: true });
     if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
     this.#writer.checkLockCount(keys.length);
     const stored = Array.from(keys, (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
@@ -271,8 +279,8 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   }
 
   /** Writes a key when the transaction commits; `ttlMs` counts from then. */
-  put(key: Key, value: Input, options?: ExpiryOptions): void {
-    checkOptions('put', options, expiryOptions);
+  put(key: Key, value: Input, given?: ExpiryOptions): void {
+    const options = checkOptions('put', given, expiryOptions);
     const storedKey = this.#writableKey('put', key);
     const expiry = expiryOfWrite('put', options);
     const stored = this.#shape.storedValue(storedKey, value, expiry, this.#seen?.get(keyText(storedKey)));
@@ -282,8 +290,8 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   }
 
   /** Writes a value under a new key when the transaction commits, and returns that key at once. Each run of the transaction makes another key. */
-  add(value: Input, options?: AddOptions): Key {
-    checkOptions('add', options, addOptions);
+  add(value: Input, given?: AddOptions): Key {
+    const options = checkOptions('add', given, addOptions);
     const key = newKey(this.#shape, this.#runtime);
     this.put(key, value, options);
     return key;
@@ -293,10 +301,10 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   update<Next extends Input | Value | typeof deleteEntry | undefined>(
     key: Key,
     change: (value: Value | undefined) => Next | Promise<Next>,
-    options?: ExpiryOptions,
+    given?: ExpiryOptions,
   ): Promise<Value | (Updated<Next> & undefined)> {
     const prepare = (storedKey: Uint8Array) => {
-      checkOptions('update', options, expiryOptions);
+      const options = checkOptions('update', given, expiryOptions);
       return updating(this.#shape, storedKey, change, expiryOfWrite('update', options));
     };
     return this.#change('update', key, prepare, (storedKey, value) => this.#shape.decode(storedKey, value));
@@ -304,9 +312,8 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
 
   /** Adds to a number, from 0 for an absent key. Like any write of a transaction, it conflicts with other writes of the key. @throws {BoundsError} */
   increment(key: Key, ...args: Step<IncrementOptions>): Promise<number> {
-    const [, options] = args;
     const prepare = (storedKey: Uint8Array) => {
-      checkOptions('increment', options, incrementOptions);
+      const options = checkOptions('increment', args[1], incrementOptions);
       const by = stepIn(args);
       return incrementing(this.#shape, storedKey, by, boundsOf(options), expiryOfWrite('increment', options));
     };
@@ -317,8 +324,8 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
    * Changes fields of the key's newest value when the transaction commits. Unless the transaction also reads the key, this conflicts with no other write. A patch that is
    * refused makes the commit fail, for a bound with a `BoundsError`. `ttlMs` and `expiresAt` apply when the key is created.
    */
-  patch<Same = Value>(key: Key, patch: Patch<NoInfer<Same>>, options?: ExpiryOptions): void {
-    checkOptions('patch', options, expiryOptions);
+  patch<Same = Value>(key: Key, patch: Patch<NoInfer<Same>>, given?: ExpiryOptions): void {
+    const options = checkOptions('patch', given, expiryOptions);
     const storedKey = this.#writableKey('patch', key);
     if (this.#writer.patch === undefined) throw invalid('patch: this transaction takes no patches');
     this.#writer.patch(storedKey, entryPatch(this.#shape, storedKey, patch, options));

@@ -46,7 +46,7 @@ export async function rewriteEntries<Value, Key>(
   shape: CollectionShape<Value, Key>,
   name: string,
   change: (value: Value, key: Key) => unknown,
-  options: RewriteOptions = {},
+  given: RewriteOptions = {},
   checkWrites: (time: CallTime) => Promise<void>,
 ): Promise<RewriteResult> {
   if (typeof name !== 'string' || name === '' || name.length > maxNameLength) {
@@ -56,7 +56,7 @@ export async function rewriteEntries<Value, Key>(
   }
   bytesOfText('name', name);
   if (typeof change !== 'function') throw invalid(`rewrite: expected a function, got ${shown(change)}`);
-  checkOptions('rewrite', options, workOptions);
+  const options = checkOptions('rewrite', given, workOptions);
   return new Rewrite(deps, shape, name, change, options).run(checkWrites);
 }
 

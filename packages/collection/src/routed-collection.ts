@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import { type CallPlans, currentCall, during, observed, observeMethods, subjectOf } from '@flotilla/client';
 import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
+import { inMilliseconds } from '@flotilla/runtime';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { admit, CallTime, goesNearby, NearbyReader, TransactionError } from '@flotilla/txn-client';
 import { clusterKeyOf, describedKey, entryValue, expiryOf, hasTimeToLive } from '@flotilla/txn-format';
@@ -142,8 +143,8 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     return pair && this.#shape.entryOf(pair);
   }
 
-  async getMany(keys: readonly Key[], options?: ReadOptions): Promise<(Value | undefined)[]> {
-    checkOptions('getMany', options, readOptions);
+  async getMany(keys: readonly Key[], given?: ReadOptions): Promise<(Value | undefined)[]> {
+    const options = checkOptions('getMany', given, readOptions);
     if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
     const stored = Array.from(keys, (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
     const read = async (time: CallTime) => {
@@ -163,9 +164,9 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   }
 
   /** This is not `async`, because a suspended function would be a fifth of the memory that a waiting put of a burst takes. */
-  put(key: Key, value: Value, options?: Options & ExpiryOptions & Condition): Promise<string> {
+  put(key: Key, value: Value, given?: Options & ExpiryOptions & Condition): Promise<string> {
     try {
-      checkOptions('put', options, known.put);
+      const options = checkOptions('put', given, known.put);
       const storedKey = this.#shape.storedKey(key);
       const expiry = expiryOfWrite('put', options);
       const send = (bytes: Uint8Array): Promise<WrittenEntry> => {
@@ -179,8 +180,8 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     }
   }
 
-  async add(value: Value, options?: Options & AddOptions): Promise<Key> {
-    checkOptions('add', options, known.add);
+  async add(value: Value, given?: Options & AddOptions): Promise<Key> {
+    const options = checkOptions('add', given, known.add);
     const key = newKey(this.#shape, this.#deps.runtime);
     try {
       await this.put(key, value, options);
@@ -190,14 +191,13 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     return key;
   }
 
-  async delete(key: Key, options?: Options & Condition): Promise<void> {
-    checkOptions('delete', options, known.delete);
+  async delete(key: Key, given?: Options & Condition): Promise<void> {
+    const options = checkOptions('delete', given, known.delete);
     await this.#write({ op: EntryOp.DeleteEntry, key: this.#shape.storedKey(key) }, options);
   }
 
   async increment(key: Key, ...args: Step<Options & IncrementOptions>): Promise<number> {
-    const [, options] = args;
-    checkOptions('increment', options, known.increment);
+    const options = checkOptions('increment', args[1], known.increment);
     const by = stepIn(args);
     const bounds = boundsOf(options);
     const storedKey = this.#shape.storedKey(key);
@@ -215,8 +215,8 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     return this.#shape.numberIn(storedKey, value) as number;
   }
 
-  async patch(key: Key, given: unknown, options?: Options & ExpiryOptions): Promise<Value> {
-    checkOptions('patch', options, known.update);
+  async patch(key: Key, given: unknown, givenOptions?: Options & ExpiryOptions): Promise<Value> {
+    const options = checkOptions('patch', givenOptions, known.update);
     const storedKey = this.#shape.storedKey(key);
     const patch = entryPatch(this.#shape, storedKey, given, options);
     const { encoded } = patch;
@@ -233,8 +233,8 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     return this.#shape.decode(storedKey, answer.patched ?? noBytes);
   }
 
-  async touch(key: Key, ttlMs: number, options?: Options): Promise<boolean> {
-    checkOptions('touch', options, callOptions);
+  async touch(key: Key, ttlMs: number, given?: Options): Promise<boolean> {
+    const options = checkOptions('touch', given, callOptions);
     const write = { op: EntryOp.TouchEntry, key: this.#shape.storedKey(key), value: entryValue('', checkedTtl(ttlMs)) };
     return (await this.#write(write, options)).answer.commitTs > 0n;
   }
@@ -243,10 +243,10 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   update<Result>(
     key: Key,
     change: (value: Value | undefined) => unknown,
-    options?: Options & ExpiryOptions,
+    given?: Options & ExpiryOptions,
   ): Promise<Result> {
     try {
-      checkOptions('update', options, known.update);
+      const options = checkOptions('update', given, known.update);
       const storedKey = this.#shape.storedKey(key);
       const update = updating(this.#shape, storedKey, change, expiryOfWrite('update', options));
       return this.#change(storedKey, update, options).then(
@@ -257,8 +257,8 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     }
   }
 
-  async batch(writes: readonly BatchWrite<Value, Key>[], options: Options = {}): Promise<string> {
-    checkOptions('batch', options, callOptions);
+  async batch(writes: readonly BatchWrite<Value, Key>[], given: Options = {}): Promise<string> {
+    const options = checkOptions('batch', given, callOptions);
     const stored = await storedWrites(this.#shape, writes, this.#deps.config);
     const bytes = stored.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
     const reads = stored.some(({ ifVersion, keepsExpiry }) => ifVersion !== undefined || keepsExpiry);
@@ -289,10 +289,10 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     options?: ReadOptions,
   ): Promise<Listed>;
   async page(
-    range: ReadOptions & KeyRange<Bound<Key>> & PageOptions<Value, Key> = {},
+    givenRange: ReadOptions & KeyRange<Bound<Key>> & PageOptions<Value, Key> = {},
     options?: ReadOptions,
   ): Promise<Page<Value, Key>> {
-    checkRange('page', range, known.page);
+    const range = checkRange('page', givenRange, known.page);
     const shape = this.#shape;
     const pager = new Pager(range);
     if (isListing(range)) return this.#list(range, options, new Listing(shape, range, pager));
@@ -300,15 +300,15 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     return pager.read(pairs, (pair) => shape.entryOf(pair));
   }
 
-  async count(range: ReadOptions & KeyRange<Bound<Key>> = {}, options?: ReadOptions): Promise<number> {
-    checkRange('count', range, known.count);
-    checkOptions('count', options, readOptions);
+  async count(givenRange: ReadOptions & KeyRange<Bound<Key>> = {}, given?: ReadOptions): Promise<number> {
+    const range = checkRange('count', givenRange, known.count);
+    const options = checkOptions('count', given, readOptions);
     return (await this.#aggregate(range, options)).totals.count;
   }
 
-  async aggregate<Result>(range: ReadOptions & KeyRange<Bound<Key>> = {}, options?: ReadOptions): Promise<Result> {
-    checkRange('aggregate', range, known.aggregate);
-    checkOptions('aggregate', options, readOptions);
+  async aggregate<Result>(givenRange: ReadOptions & KeyRange<Bound<Key>> = {}, given?: ReadOptions): Promise<Result> {
+    const range = checkRange('aggregate', givenRange, known.aggregate);
+    const options = checkOptions('aggregate', given, readOptions);
     return (await this.#aggregate(range, options)).result();
   }
 
@@ -316,8 +316,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     const [range = {}, options] = args;
     if (args.length > 0) checkClearRange(args[0], 'part');
     checkOptions('clear', options, callOptions);
-    const { signal, timeoutMs } = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
-    const limits = { signal, timeoutMs };
+    const limits = inMilliseconds({ signal: range.signal, timeoutMs: range.timeoutMs, ...options }, invalid);
     const stored = this.#shape.storedRange(range, false, true);
     const where = clearSelectorOf(this.#shape, range);
     return admit(this.#deps, limits, weightOfRange(undefined), async () => {
@@ -343,12 +342,12 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   }
 
   watch(
-    range: (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions = {},
-    options?: WatchOptions,
+    givenRange: (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions = {},
+    given?: WatchOptions,
   ): AsyncIterableIterator<ChangeWithPrevious<Value, Key>> {
     try {
-      checkRange('watch', range, known.watched);
-      checkOptions('watch', options, known.watch);
+      const range = checkRange('watch', givenRange, known.watched);
+      const options = checkOptions('watch', given, known.watch);
       const bounds = range as KeyRange<Bound<Key>> & { readonly key?: Key };
       const { after } = bounds;
       if (typeof after === 'string' && looksLikeVersion(after)) {
@@ -414,10 +413,10 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
 
   #list(
     range: ReadOptions & EntryRange<Bound<Key>>,
-    options: ReadOptions | undefined,
+    given: ReadOptions | undefined,
     listing: Listing<Value, Key>,
   ): Promise<Page<Value, Key>> {
-    checkOptions('page', options, readOptions);
+    const options = checkOptions('page', given, readOptions);
     const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const shape = this.#shape;
     const stored = shape.storedRange(range, range.reverse);
@@ -450,8 +449,8 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     return admit(deps, limits, weightOfRange(undefined), read, kindOfRead(limits));
   }
 
-  #read(call: string, key: Key, options: ReadOptions | undefined): Promise<BytePair | undefined> {
-    checkOptions(call, options, readOptions);
+  #read(call: string, key: Key, given: ReadOptions | undefined): Promise<BytePair | undefined> {
+    const options = checkOptions(call, given, readOptions);
     const stored = this.#shape.storedKey(key);
     const maxStaleMs = options?.maxStaleMs;
     const read = (time: CallTime) =>
@@ -579,15 +578,15 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
 
   #walk<Item>(
     call: 'scan' | 'keys' | 'page',
-    range: ReadOptions & EntryRange<Bound<Key>> = {},
-    options: ReadOptions | undefined,
+    givenRange: ReadOptions & EntryRange<Bound<Key>> = {},
+    given: ReadOptions | undefined,
     itemOf: (pair: BytePair) => Item,
     pager?: Pager<Value, Key>,
   ): AsyncGenerator<Item> {
     const deps = this.#deps;
     return preparedNow(() => {
-      if (pager === undefined) checkRange(call, range, known.scan);
-      checkOptions(call, options, readOptions);
+      const range = pager === undefined ? checkRange(call, givenRange, known.scan) : givenRange;
+      const options = checkOptions(call, given, readOptions);
       const limits = {
         maxStaleMs: range.maxStaleMs,
         signal: range.signal,

@@ -1,4 +1,4 @@
-import { Deadline, type DeadlineErrors, type Runtime } from '@flotilla/runtime';
+import { Deadline, type DeadlineErrors, type Milliseconds, type Runtime } from '@flotilla/runtime';
 import type { CallOptions } from './backend/coordination-backend.ts';
 import { cancelledBy } from './cancellation.ts';
 import { CoordinationError, TimeoutError } from './coordination-error.ts';
@@ -8,7 +8,7 @@ export interface ScopeOptions {
   /** Gives the call up, which rejects with a `CancelledError`. */
   readonly signal?: AbortSignal | undefined;
   /** The longest that the call may take, 0 or more; without limit unless given. It rejects with a `TimeoutError`. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
 }
 
 /**

@@ -15,7 +15,7 @@ export function writeDeclarations(exported) {
   const reached = new Set(exported.map((place) => declarationOf(builtPath(place))));
   for (const file of reached) {
     const place = shippedPath(file);
-    const text = readFileSync(sourceOf(file), 'utf8').replace(specifiers, (specifier) => {
+    const text = withDurations(readFileSync(sourceOf(file), 'utf8')).replace(specifiers, (specifier) => {
       if (specifier.startsWith('protobufjs/')) return specifierFrom(dirname(place), `${protobuf}.cjs`);
       if (specifier === 'fastify') return specifierFrom(dirname(place), fastifyTypes);
       const module = specifier.startsWith('.') ? join(dirname(file), specifier) : modulesByName.get(specifier);
@@ -33,6 +33,11 @@ export function writeDeclarations(exported) {
 function sourceOf(declaration) {
   const path = relative(compiled, declaration);
   return path.startsWith(`entries${sep}`) ? join(home, 'src', path.replace(/\.d\.ts$/, '.ts')) : declaration;
+}
+
+/** A program may give a Duration where the sources, behind the checks of options, see only numbers. See `temporal-arguments.ts` of `runtime`. */
+function withDurations(text) {
+  return text.replace('export type Milliseconds = number;', 'export type Milliseconds = number | TemporalDuration;');
 }
 
 /** Compilers load the types of Node only where they are asked for. */

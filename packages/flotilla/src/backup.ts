@@ -8,7 +8,7 @@ import {
   optionCheck,
   type RawClient,
 } from '@flotilla/client';
-import { isStream, writeWholeFile } from '@flotilla/runtime';
+import { isStream, type Milliseconds, writeWholeFile } from '@flotilla/runtime';
 import { OperatorClient } from '@flotilla/scheduler-client';
 import { type ClusterAccess, linkedRuntime } from './cluster-access.ts';
 import { retryableIfUnreached } from './unreached-scheduler.ts';
@@ -18,7 +18,7 @@ export interface BackupOptions {
   /** Gives the backup up; no file is left then. */
   readonly signal?: AbortSignal | undefined;
   /** How long to wait for every region to have a leader. Defaults to 30,000 ms. Writing the file takes as long as it needs. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
   /** Hears how much has been written so far. */
   readonly onProgress?: ((progress: BackupProgress) => void) | undefined;
 }
@@ -33,8 +33,8 @@ export interface BackedUpDatabase {
 const checkOptions = optionCheck<BackupOptions>('backup', { signal: true, timeoutMs: true, onProgress: true });
 
 /** Writes the file of `flotilla backup`. @throws {ClientError}, {SchedulerError} or {FileWriteError}. */
-export async function backUp(database: BackedUpDatabase, file: string, options: BackupOptions): Promise<BackupSize> {
-  checkOptions(options);
+export async function backUp(database: BackedUpDatabase, file: string, given: BackupOptions): Promise<BackupSize> {
+  const options = checkOptions(given);
   if (typeof file !== 'string' || file === '') {
     throw new InvalidArgumentError("the file must be a path, as in backup('monday.backup')");
   }

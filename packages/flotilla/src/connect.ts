@@ -1,5 +1,5 @@
 import { namingCaller, resolveRawClientConfig } from '@flotilla/client';
-import { createSystemRuntime, optionCheck, type Runtime, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, type Milliseconds, optionCheck, type Runtime, silentLogger } from '@flotilla/runtime';
 import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient, refuseOlderCluster } from '@flotilla/scheduler-client';
 import { CertificateFiles, findUser } from '@flotilla/security';
 import { checkName, type NameOption } from './client-name.ts';
@@ -15,7 +15,7 @@ export interface ConnectOptions extends NameOption, ObserveOptions, WaitOption {
   /** Whose certificate of that directory is used. Unless given, that of root, or the only one that is there. */
   readonly user?: string | undefined;
   /** The timeout for connecting, and the default timeout of calls. Defaults to 10,000 ms. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
   /** Gives up connecting. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -41,13 +41,13 @@ const checkOptions = optionCheck<ConnectOptions>('connect', {
 export async function connect(
   ...args: [] | [address: string | readonly string[], options?: ConnectOptions | undefined]
 ): Promise<Database> {
-  const [address, options = {}] = args.length === 0 ? [defaultAddress] : args;
+  const [address, given = {}] = args.length === 0 ? [defaultAddress] : args;
   if (typeof address !== 'string' && !Array.isArray(address)) {
     throw new TypeError(
       `the address must be a string or an array, as in connect('${defaultAddress}', options); got ${typeof address}`,
     );
   }
-  checkOptions(options);
+  const options = checkOptions(given);
   checkName(options);
   const { certs, maxWaitMs, user } = options;
   checkObserveOptions(options);

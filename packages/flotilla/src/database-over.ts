@@ -1,7 +1,7 @@
 import { createRawClient, resolveRawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRoutes, prepareRoutes } from '@flotilla/client/routing';
 import { coordinatorOver, type SessionList } from '@flotilla/coordination';
-import { CloseWaits } from '@flotilla/runtime';
+import { CloseWaits, type Milliseconds } from '@flotilla/runtime';
 import { createTransactionClient, homeOf, refusalInClosure, type TransactionClient } from '@flotilla/transaction';
 import { Database, type DatabaseParts } from './database.ts';
 import type { ObserveOptions } from './observe-options.ts';
@@ -12,7 +12,7 @@ export interface WaitOption {
    * The longest that a call waits for its turn, in milliseconds. It then rejects with the code `unavailable` and `reason: 'overloaded'`.
    * Unless given, the calls of a burst may wait for most of their timeout.
    */
-  readonly maxWaitMs?: number | undefined;
+  readonly maxWaitMs?: Milliseconds | undefined;
 }
 
 /** What differs between the databases of `connect` and `open`. */

@@ -15,6 +15,7 @@ import {
   type Closing,
   closeOptionCheck,
   type KnownOptions,
+  type Milliseconds,
   rangeFlawOf,
   SingleClose,
   utf8BytesOf,
@@ -59,7 +60,7 @@ export interface CallOptions {
   /** Gives the call up. */
   readonly signal?: AbortSignal | undefined;
   /** The whole time of the call. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
 }
 
 /** How `deletePrefix` runs. */
@@ -373,8 +374,8 @@ export class Database implements AsyncDisposable {
    *
    * @throws {FlotillaError} with a code of backups, such as `archiveUnavailable`, if the database's archive lacks writes. All is closed then.
    */
-  async close(options?: CloseOptions): Promise<void> {
-    checkCloseOptions(options);
+  async close(given?: CloseOptions): Promise<void> {
+    const options = checkCloseOptions(given);
     await this.#singleClose.run(options, (closing) => this.#close(closing));
   }
 

@@ -69,8 +69,7 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
   /** Waits for the calls under way within the limits of a database's `close`. Calls that outlast them go on until the database closes. */
   override close(limits?: CloseOptions): Promise<void> {
     // abstract-level ignores the callback of its earlier versions, and its own suite passes one.
-    const options = typeof limits === 'function' ? undefined : limits;
-    checkCloseOptions(options);
+    const options = checkCloseOptions(typeof limits === 'function' ? undefined : limits);
     const closed = super.close();
     const shared = closeWaitsOf.get(this.#database);
     // Level's own promise keeps its order among Level's events.

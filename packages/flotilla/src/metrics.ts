@@ -28,8 +28,8 @@ const longestQueueWaitMs = 5_000;
 const checkOptions = optionCheck<Limits>('metrics', { signal: true, timeoutMs: true });
 
 /** The metrics of a database, in Prometheus's text format. @throws {ClientError} */
-export async function readMetrics(database: MeasuredDatabase, options: Limits): Promise<string> {
-  checkOptions(options);
+export async function readMetrics(database: MeasuredDatabase, given: Limits): Promise<string> {
+  const options = checkOptions(given);
   const { admissions, closed, queues, runtime, storeMetrics } = database;
   if (closed.aborted) throw new ClosedError('the database is closed');
   const { signal, timeoutMs = database.timeoutMs } = options;

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import type { RecordedData, SlowCall } from '@flotilla/client';
+import type { Milliseconds } from '@flotilla/runtime';
 
 export type { SlowCall };
 
@@ -8,7 +9,7 @@ export interface ObserveOptions {
   /** Hears of each call that has taken `slowCallMs` or longer, when it ends. */
   readonly onSlowCall?: ((call: SlowCall) => unknown) | undefined;
   /** The time from which a call is slow, in milliseconds. Defaults to 100. It needs `onSlowCall`. */
-  readonly slowCallMs?: number | undefined;
+  readonly slowCallMs?: Milliseconds | undefined;
   /** With `false`, calls make no spans although a provider of OpenTelemetry is registered. */
   readonly tracing?: boolean | undefined;
   /** Lets spans and slow calls hold keys, or with `'values'` keys and values. Defaults to `'none'`. */

@@ -1,5 +1,5 @@
 import { CancelledError, namingCaller, resolveRawClientConfig } from '@flotilla/client';
-import { guardWorkerThreads, optionCheck } from '@flotilla/runtime';
+import { guardWorkerThreads, type Milliseconds, optionCheck } from '@flotilla/runtime';
 import type { ArchiveOptions } from './archive-options.ts';
 import { checkName, type NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
@@ -19,7 +19,7 @@ export interface OpenOptions extends LifetimeOption, NameOption, NodeOptions, Ob
    * The default timeout of calls, which defaults to 10,000 ms. If it is given, it is also the longest that `open` waits for other nodes,
    * or with `hold: false` for a holder.
    */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
   /**
    * Lets several processes of one machine use the directory, each with this option. The first holds it and serves the others over a
    * private socket, and another takes over when the holder closes or dies.
@@ -73,9 +73,9 @@ const checkOptions = optionCheck<OpenOptions>('open', {
 export async function open(
   ...args: [] | [directory: string | URL, options?: OpenOptions | undefined]
 ): Promise<Database> {
-  const [, options = {}] = args;
+  const [, given = {}] = args;
   const path = args.length === 0 ? undefined : directoryOf(args[0]);
-  checkOptions(options);
+  const options = checkOptions(given);
   const { signal, timeoutMs = 10_000 } = options;
   const database = signal?.aborted ? undefined : await namingCaller(openDatabase(path, options, timeoutMs));
   if (database !== undefined && !signal?.aborted) return database;

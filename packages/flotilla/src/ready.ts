@@ -9,7 +9,7 @@ import {
   UnavailableError,
 } from '@flotilla/client';
 import { metapb } from '@flotilla/protocol';
-import { Deadline, poll, retryPolicies, untilAborted } from '@flotilla/runtime';
+import { Deadline, type Milliseconds, poll, retryPolicies, untilAborted } from '@flotilla/runtime';
 import {
   gatherToleranceFacts,
   judgeTolerance,
@@ -28,7 +28,7 @@ export interface ReadyOptions {
   /** Gives up waiting. */
   readonly signal?: AbortSignal | undefined;
   /** The whole time of the wait. Defaults to 60,000 ms, since replicas may have to be copied first. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
 }
 
 /** The parts of a database that `ready` uses. */
@@ -50,9 +50,9 @@ const regionsPerPage = 256;
  *
  * @throws {ClientError} `deadlineExceeded` with what is still lacking, `cancelled`, `closed` or `invalidArgument`; {SchedulerError} `denied`.
  */
-export async function untilReady(parts: ReadyParts, options: ReadyOptions): Promise<void> {
+export async function untilReady(parts: ReadyParts, given: ReadyOptions): Promise<void> {
   const { closed, cluster } = parts;
-  checkOptions(options);
+  const options = checkOptions(given);
   const { replicas = 1, signal: caller, timeoutMs = 60_000 } = options;
   checkReplicas(replicas, cluster);
   if (!(timeoutMs >= 0))

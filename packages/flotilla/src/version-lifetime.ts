@@ -1,4 +1,4 @@
-import { assert } from '@flotilla/runtime';
+import { assert, type Milliseconds } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 
 const leastMs = 10_000;
@@ -10,7 +10,7 @@ export interface LifetimeOption {
    * How long old versions can be read by `snapshot({ at })`, from ten seconds to a year. The database remembers it, so it also holds for
    * processes that leave the option out. A database that was never given one keeps versions for ten minutes.
    */
-  readonly versionLifetimeMs?: number | undefined;
+  readonly versionLifetimeMs?: Milliseconds | undefined;
 }
 
 /** @throws {TypeError} */

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import type { CollectionShape } from '@flotilla/collection';
 import { bytesOfText, invalid, maxSpanMs, shown } from '@flotilla/collection';
-import { asDate } from '@flotilla/runtime';
+import { asDate, asMilliseconds } from '@flotilla/runtime';
 import { currentCall } from '@flotilla/txn-client';
 import type { JobOptions } from './queue-calls.ts';
 import { limits } from './queue-limits.ts';
@@ -61,7 +61,8 @@ export function checkedId(id: unknown, field = 'id'): string {
 }
 
 /** A time in whole milliseconds. @throws {TransactionError} with code `invalidArgument`. */
-export function checkedMs(field: string, ms: unknown): number {
+export function checkedMs(field: string, given: unknown): number {
+  const ms = asMilliseconds(field, given, invalid);
   if (typeof ms === 'number' && ms >= 0 && ms <= maxSpanMs) return Math.ceil(ms);
   throw invalid(`${field}: must be a number of milliseconds from 0 up to a hundred years, got ${shown(ms)}`);
 }

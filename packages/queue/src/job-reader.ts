@@ -47,8 +47,8 @@ export class JobReader<Value> {
     this.#store = store;
   }
 
-  async get(id: string, options?: CollectionCallOptions): Promise<JobInfo<Value> | undefined> {
-    checkOptions('get', options, callOptions);
+  async get(id: string, given?: CollectionCallOptions): Promise<JobInfo<Value> | undefined> {
+    const options = checkOptions('get', given, callOptions);
     checkedId(id);
     return this.#store.call(async (edit) => {
       const found = (await findJobs(edit, [id])).get(id);
@@ -57,8 +57,8 @@ export class JobReader<Value> {
     }, options);
   }
 
-  async failed(range?: FailedRange, options?: unknown): Promise<FailedJob<Value>[]> {
-    checkRange('failed', range, failedOptions);
+  async failed(givenRange?: FailedRange, options?: unknown): Promise<FailedJob<Value>[]> {
+    const range = checkRange('failed', givenRange, failedOptions);
     checkOptions('failed', options, {});
     const { after, limit = limits.defaultListedJobs, signal, timeoutMs } = range ?? {};
     const afterId = after === undefined ? '' : checkedId(after);
@@ -83,8 +83,8 @@ export class JobReader<Value> {
     }
   }
 
-  async page(range: JobRange | undefined, options?: unknown): Promise<ListedJob<Value>[]> {
-    checkJobRange(range);
+  async page(given: JobRange | undefined, options?: unknown): Promise<ListedJob<Value>[]> {
+    const range = checkJobRange(given);
     checkOptions('list', options, {});
     const { after = 'waiting:', limit = limits.defaultListedJobs, signal, state, timeoutMs } = range ?? {};
     const first = stateNames.findIndex((name) => after.startsWith(`${name}:`));
@@ -130,8 +130,8 @@ export class JobReader<Value> {
   }
 }
 
-function checkJobRange(range: JobRange | undefined): void {
-  checkRange('list', range, listOptions);
+function checkJobRange(givenRange: JobRange | undefined): JobRange | undefined {
+  const range = checkRange('list', givenRange, listOptions);
   const { after, limit = 0, state } = range ?? {};
   if (state !== undefined && !stateNames.includes(state)) {
     throw invalid(`state: must be one of ${stateNames.join(', ')}, got ${shown(state)}`);
@@ -145,6 +145,7 @@ function checkJobRange(range: JobRange | undefined): void {
   if (!(Number.isInteger(limit) && limit >= 0) && limit !== Number.POSITIVE_INFINITY) {
     throw invalid(`limit: must be a whole number of at least 0, got ${shown(limit)}`);
   }
+  return range;
 }
 
 interface StateDetails {

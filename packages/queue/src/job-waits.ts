@@ -11,8 +11,8 @@ type Store = Pick<QueueStore<unknown>, 'call' | 'clock' | 'name' | 'runtime'>;
 const pauseMs = { least: 10, most: 1_000 };
 
 /** See `Queue.drained`. */
-export async function awaitDrained(store: Store, options: DrainOptions = {}): Promise<void> {
-  checkOptions('drained', options, { ...callOptions, ignoreDelayed: true });
+export async function awaitDrained(store: Store, given: DrainOptions = {}): Promise<void> {
+  const options = checkOptions('drained', given, { ...callOptions, ignoreDelayed: true });
   const { ignoreDelayed = false, signal } = options;
   if (typeof ignoreDelayed !== 'boolean')
     throw invalid(`ignoreDelayed: must be true or false, got ${shown(ignoreDelayed)}`);
@@ -28,9 +28,9 @@ export async function awaitEnd<Value>(
   jobs: Pick<Queue<Value>, 'get'>,
   store: Store,
   id: string,
-  options: CollectionCallOptions = {},
+  given: CollectionCallOptions = {},
 ): Promise<JobInfo<Value> | undefined> {
-  checkOptions('ended', options, callOptions);
+  const options = checkOptions('ended', given, callOptions);
   let job: JobInfo<Value> | undefined;
   await lookUntil(store, options, async () => {
     job = await jobs.get(id, { signal: options.signal });

@@ -1,9 +1,10 @@
-import { type CollectionCallOptions, callOptions, checkOptions, shown } from '@flotilla/collection';
+import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '@flotilla/collection';
 import {
   assert,
   Closing,
   type GiveUpReason,
   InvariantError,
+  inMilliseconds,
   keepProcessAlive,
   nextTurn,
   pauseAfter,
@@ -116,7 +117,8 @@ export class LeasingWorker<Value> implements ClientWorker {
     this.ended = this.#work();
   }
 
-  async close(options?: CollectionCallOptions): Promise<void> {
+  async close(given?: CollectionCallOptions): Promise<void> {
+    const options = inMilliseconds(given, invalid);
     // Unlike other calls, this one can do with no time at all.
     if (!(options instanceof Closing))
       checkOptions('close', options?.timeoutMs === 0 ? { ...options, timeoutMs: undefined } : options, callOptions);

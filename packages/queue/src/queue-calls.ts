@@ -1,10 +1,10 @@
 import type { CollectionCallOptions, InputOf, OutputOf, ValueSchema, Values } from '@flotilla/collection';
-import type { CloseOptions, TemporalInstant } from '@flotilla/runtime';
+import type { CloseOptions, Milliseconds, TemporalInstant } from '@flotilla/runtime';
 
 /** When a job is due, and what it is called. */
 export interface JobOptions {
   /** The job runs no earlier than this long after it was added, by the database's clock. */
-  readonly delayMs?: number | undefined;
+  readonly delayMs?: Milliseconds | undefined;
   /** The job runs no earlier than this, by the database's clock. It excludes `delayMs`. */
   readonly at?: Date | TemporalInstant | undefined;
   /** The job's name, which is made up unless given. */
@@ -15,7 +15,7 @@ export interface JobOptions {
    */
   readonly ifExists?: 'ignore' | 'replace' | 'reject' | undefined;
   /** How long a given `id` is remembered once its job is done: a day unless given. With 0 the id is free again at once. */
-  readonly keepIdMs?: number | undefined;
+  readonly keepIdMs?: Milliseconds | undefined;
 }
 
 /** One of the jobs of `addMany`. */
@@ -38,7 +38,7 @@ export interface RunningJob<Value> extends Job<Value> {
   /** The occurrence for which a schedule has added the job, in every attempt. A job for several missed occurrences has the first. */
   readonly scheduledAt?: Date | undefined;
   /** Once the handler has resolved, the job is due again after `delayMs`, and has not used an attempt. */
-  postpone(delayMs: number): void;
+  postpone(delayMs: Milliseconds): void;
 }
 
 /** What is kept of an error. Long texts are cut. */
@@ -144,7 +144,7 @@ export interface QueueSurvey extends QueueCounts {
 /** At most `jobs` jobs begin within any `perMs` milliseconds. */
 export interface Rate {
   readonly jobs: number;
-  readonly perMs: number;
+  readonly perMs: Milliseconds;
 }
 
 /** How a worker runs jobs. */
@@ -157,11 +157,11 @@ export interface WorkOptions<Value = unknown> {
    * The pause before a job's second attempt, 1,000 ms unless given. It doubles with each further attempt, up to an hour, and is lengthened
    * by up to a quarter by chance. A function gives the exact pause after the attempt that has failed.
    */
-  readonly backoffMs?: number | ((attempt: number, error: unknown) => number) | undefined;
+  readonly backoffMs?: Milliseconds | ((attempt: number, error: unknown) => Milliseconds) | undefined;
   /** The jobs of a worker return once it has been silent for this long; 10,000 ms unless given. Slow transactions lengthen the lease. */
-  readonly leaseMs?: number | undefined;
+  readonly leaseMs?: Milliseconds | undefined;
   /** An attempt that takes longer has failed: its signal aborts, and its slot is free. There is no limit unless given. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
   /** Holds for all workers of the queue together, so give each of them the same rate. */
   readonly rate?: Rate | undefined;
   /**

@@ -13,11 +13,11 @@ const clearOptions = { ...callOptions, prefix: true };
 /** See `Queue.clear`. */
 export async function clearByPrefix(
   store: Pick<QueueStore<unknown>, 'call' | 'records'>,
-  range: JobPrefix | undefined,
-  options: CollectionCallOptions | undefined,
+  givenRange: JobPrefix | undefined,
+  given: CollectionCallOptions | undefined,
 ): Promise<number> {
-  checkRange('clear', range, clearOptions);
-  checkOptions('clear', options, callOptions);
+  const range = checkRange('clear', givenRange, clearOptions);
+  const options = checkOptions('clear', given, callOptions);
   const prefix = prefixOf.id + checkedId(range?.prefix, 'prefix');
   const { signal = range?.signal, timeoutMs = range?.timeoutMs } = options ?? {};
   let removed = 0;

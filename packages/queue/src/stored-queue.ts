@@ -110,8 +110,8 @@ export class StoredQueue<Value> implements Queue<Value> {
     this.name = name;
   }
 
-  async add(value: Value, options?: JobOptions & Options): Promise<string> {
-    checkOptions('add', options, known.add);
+  async add(value: Value, given?: JobOptions & Options): Promise<string> {
+    const options = checkOptions('add', given, known.add);
     const job = checkedJob(this.#store.shape, value, options);
     const { signal, timeoutMs } = options ?? {};
     // A value that its schema refuses, and a job that may be rejected, must not fail the jobs that would share their transaction.
@@ -124,8 +124,8 @@ export class StoredQueue<Value> implements Queue<Value> {
     return (await this.#addAll([job], { signal, timeoutMs }))[0] as string;
   }
 
-  async addMany(jobs: readonly NewJob<Value>[], options?: Options): Promise<string[]> {
-    checkOptions('addMany', options, callOptions);
+  async addMany(jobs: readonly NewJob<Value>[], given?: Options): Promise<string[]> {
+    const options = checkOptions('addMany', given, callOptions);
     if (!Array.isArray(jobs)) throw invalid(`addMany: expected an array of jobs, got ${typeof jobs}`);
     if (jobs.length > limits.maxTransactionJobs) throw tooManyJobs();
     const bytes = new JobBytes(this.#config);
@@ -159,13 +159,13 @@ export class StoredQueue<Value> implements Queue<Value> {
     return this.#activity.start(() => outsideClosures(start));
   }
 
-  async counts(options?: Options): Promise<QueueCounts> {
-    checkOptions('counts', options, callOptions);
+  async counts(given?: Options): Promise<QueueCounts> {
+    const options = checkOptions('counts', given, callOptions);
     return this.#store.call(countJobs, options);
   }
 
-  async survey(options?: Options): Promise<QueueSurvey> {
-    checkOptions('survey', options, callOptions);
+  async survey(given?: Options): Promise<QueueSurvey> {
+    const options = checkOptions('survey', given, callOptions);
     return this.#store.call(surveyJobs, options);
   }
 
@@ -198,14 +198,14 @@ export class StoredQueue<Value> implements Queue<Value> {
     return this.#reader.failed(range, options);
   }
 
-  async retry(id: string, options?: Options): Promise<boolean> {
-    checkOptions('retry', options, callOptions);
+  async retry(id: string, given?: Options): Promise<boolean> {
+    const options = checkOptions('retry', given, callOptions);
     checkedId(id);
     return this.#store.call((edit) => edit.retry(id), options);
   }
 
-  async remove(id: string, options?: Options): Promise<boolean> {
-    checkOptions('remove', options, callOptions);
+  async remove(id: string, given?: Options): Promise<boolean> {
+    const options = checkOptions('remove', given, callOptions);
     checkedId(id);
     return this.#store.call(async (edit) => (await removeJobs(edit, [id])) > 0, options);
   }
@@ -214,24 +214,24 @@ export class StoredQueue<Value> implements Queue<Value> {
     return clearByPrefix(this.#store, range, options);
   }
 
-  async schedule(name: string, times: ScheduleTimes, value: Value, options?: Options): Promise<void> {
-    checkOptions('schedule', options, callOptions);
+  async schedule(name: string, times: ScheduleTimes, value: Value, given?: Options): Promise<void> {
+    const options = checkOptions('schedule', given, callOptions);
     checkedId(name, 'name');
     const checked = checkedTimes(times);
     const content = await checkedJob(this.#store.shape, value).content;
     await this.#store.call((edit) => writeSchedule(edit, name, checked, content), options);
   }
 
-  async schedules(options?: Options): Promise<Schedule<Value>[]> {
-    checkOptions('schedules', options, callOptions);
+  async schedules(given?: Options): Promise<Schedule<Value>[]> {
+    const options = checkOptions('schedules', given, callOptions);
     const stored = await this.#store.call(readSchedules, options);
     return stored.map(({ content, ...schedule }) => {
       return { ...schedule, value: this.#store.decodeIfReadable(schedule.name, content) };
     });
   }
 
-  async unschedule(name: string, options?: Options): Promise<boolean> {
-    checkOptions('unschedule', options, callOptions);
+  async unschedule(name: string, given?: Options): Promise<boolean> {
+    const options = checkOptions('unschedule', given, callOptions);
     checkedId(name, 'name');
     return this.#store.call((edit) => deleteSchedule(edit, name), options);
   }
@@ -244,9 +244,9 @@ export class StoredQueue<Value> implements Queue<Value> {
       byName.get(this.name) ?? new JobAdditions(new QueueEdit(this.#store, tx), new JobBytes(this.#config));
     joined.set(tx, byName.set(this.name, additions));
     return {
-      add: (value, options) =>
+      add: (value, given) =>
         observeAs(this, 'add', joinedCalls.add, [value], () => {
-          checkOptions('add', options, jobOptions);
+          const options = checkOptions('add', given, jobOptions);
           return additions.add(checkedJob(this.#store.shape, value, options));
         }),
       remove: (id) => observeAs(this, 'remove', joinedCalls.remove, [id], () => additions.remove(checkedId(id))),

@@ -26,8 +26,8 @@ const known = {
 };
 
 /** @throws {TransactionError} with code `invalidArgument`. */
-export function workSettingsOf<Value>(options: WorkOptions<Value> | undefined, random: Random): WorkSettings<Value> {
-  checkOptions('work', options, known);
+export function workSettingsOf<Value>(given: WorkOptions<Value> | undefined, random: Random): WorkSettings<Value> {
+  const options = checkOptions('work', given, known);
   const {
     attempts = limits.defaultAttempts,
     backoffMs: backoff = limits.defaultBackoffMs,
@@ -60,8 +60,8 @@ export function workSettingsOf<Value>(options: WorkOptions<Value> | undefined, r
   };
 }
 
-function checkedRate(rate: Rate): Rate {
-  checkOptions('rate', rate, { jobs: true, perMs: true });
+function checkedRate(given: Rate): Rate {
+  const rate = checkOptions('rate', given, { jobs: true, perMs: true });
   return {
     jobs: wholeNumber('rate.jobs', rate.jobs, 1, limits.maxRateJobs),
     perMs: wholeNumber('rate.perMs', rate.perMs, 1, maxSpanMs),

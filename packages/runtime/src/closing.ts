@@ -2,6 +2,7 @@ import { Deadline } from './deadline.ts';
 import { isUsableSignal, whenAborted } from './once-aborted.ts';
 import { type OptionCheck, optionCheck } from './option-check.ts';
 import type { Runtime } from './runtime.ts';
+import type { Milliseconds } from './temporal-arguments.ts';
 import type { TimerHandle } from './timers.ts';
 
 /** The limits of a call that ends something, such as `close` or `release`. What is left undone at a limit is named in a warning. */
@@ -10,7 +11,7 @@ export interface CloseOptions {
    * The longest that the call waits, 0 or more. Without it the call waits up to seven seconds, and not for a cluster that has been
    * silent for four.
    */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
   /** Ends the waiting. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -36,14 +37,15 @@ type World = Pick<Runtime, 'clock' | 'timers'>;
 /** Creates the check of a closing call's options, which throws a `TypeError`. */
 export function closeOptionCheck(call: string): OptionCheck {
   const checkNames = optionCheck<CloseOptions>(call, { timeoutMs: true, signal: true });
-  return (options) => {
-    if (options instanceof Closing) return;
-    checkNames(options ?? undefined);
+  return (given) => {
+    if (given instanceof Closing || given === null) return given;
+    const options = checkNames(given);
     const { signal, timeoutMs } = (options ?? {}) as CloseOptions;
     if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs >= 0)) {
       throw new TypeError(`${call}: timeoutMs must be a number of milliseconds, 0 or more; got ${String(timeoutMs)}`);
     }
     if (!isUsableSignal(signal)) throw new TypeError(`${call}: signal must be an AbortSignal`);
+    return options;
   };
 }
 

@@ -1,12 +1,13 @@
 import { inspect } from 'node:util';
 import { nearestName } from './nearest-name.ts';
 import { isAbortSignal, isPlainObject } from './realms.ts';
+import { inMilliseconds } from './temporal-arguments.ts';
 
 /** The names of all options of a call. The compiler refuses a list that lacks one, or has one too many. */
 export type KnownOptions<Options> = { readonly [Name in keyof Options]-?: true };
 
-/** Throws for a mistake in the options of one call. */
-export type OptionCheck = (options: unknown) => void;
+/** Throws for a mistake in the options of one call. The call goes on with the result, which has milliseconds for each Duration. */
+export type OptionCheck = <Options>(options: Options) => Options;
 
 /** Sentences that tell what to write in the place of a usual mistake. */
 export interface OptionAdvice {
@@ -57,6 +58,7 @@ export function optionChecksWith(errorOf: (message: string) => Error) {
     (options) => {
       const flaw = optionsFlawOf(options, known, advice);
       if (flaw !== undefined) throw errorOf(`${call}: ${flaw}`);
+      return inMilliseconds(options, errorOf);
     };
 }
 

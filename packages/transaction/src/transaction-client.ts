@@ -192,8 +192,8 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
     return names.map((name) => name.slice(queueCollectionPrefix.length)).filter((name) => name !== '');
   }
 
-  closeQueues(options?: CloseOptions): Promise<void> | undefined {
-    checkCloseOptions(options);
+  closeQueues(given?: CloseOptions): Promise<void> | undefined {
+    const options = checkCloseOptions(given);
     const { activity, runtime } = this.#queues;
     return activity.close({ closing: Closing.of(runtime, options), waits: this.#transactions.closeWaits });
   }
@@ -250,8 +250,8 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
     }
   }
 
-  async close(options?: CloseOptions): Promise<void> {
-    checkCloseOptions(options);
+  async close(given?: CloseOptions): Promise<void> {
+    const options = checkCloseOptions(given);
     await this.#singleClose.run(options, async (closing) => {
       const queues = this.closeQueues(closing);
       if (queues !== undefined)

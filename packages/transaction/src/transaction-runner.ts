@@ -16,6 +16,7 @@ import {
   type CloseOptions,
   CloseWaits,
   Closing,
+  type Milliseconds,
   type TemporalInstant,
   TransientMap,
 } from '@flotilla/runtime';
@@ -76,7 +77,7 @@ export interface TransactionOptions extends BeginOptions {
 /** Which state a snapshot shows. */
 export interface SnapshotOptions {
   /** How long ago, in milliseconds; now unless given. Entries that have expired since are left out. */
-  readonly agoMs?: number | undefined;
+  readonly agoMs?: Milliseconds | undefined;
   /**
    * A time, in the place of `agoMs`: a `Date`, Unix time in milliseconds, or a text such as `'2027-01-05T14:03:00Z'` or `'20m'`. The
    * snapshot has all commits up to the end of that millisecond, and also the entries that have expired since. A time that is no longer
@@ -84,10 +85,10 @@ export interface SnapshotOptions {
    */
   readonly at?: Date | TemporalInstant | number | string | undefined;
   /** Accepts a state that is up to this many milliseconds old, which the nearest replicas then answer from. */
-  readonly maxStaleMs?: number | undefined;
+  readonly maxStaleMs?: Milliseconds | undefined;
   readonly signal?: AbortSignal | undefined;
   /** The time of this call, and of each read; the configured time unless given. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
 }
 
 /** What a transaction does with collections, locks and queues. */
@@ -204,10 +205,11 @@ export class TransactionRunner<Data> {
   /** See `TransactionClient.transaction`. This is not `async`, so that a transaction that waits in a burst takes less memory. */
   run<Result>(
     body: (tx: DatabaseTransaction<Data> & JoinCalls) => Promise<Result>,
-    options: TransactionOptions,
+    given: TransactionOptions,
     plan: RunPlan = {},
   ): Promise<Result> {
     try {
+      const options = checkOptionsOf.transaction(given);
       const attempts = this.#checkedAttempts(body, options);
       const { signal, timeoutMs } = options;
       if (plan.weight === undefined) {
@@ -225,7 +227,6 @@ export class TransactionRunner<Data> {
 
   /** Checks the arguments of `run`, and returns how often the closure may run. */
   #checkedAttempts(body: unknown, options: TransactionOptions): number {
-    checkOptionsOf.transaction(options);
     this.#checkOpen();
     checkBeginOptions(options);
     if (typeof body !== 'function') {
@@ -343,16 +344,16 @@ export class TransactionRunner<Data> {
     return outcome !== 'late' && !isOver();
   }
 
-  async begin(options: BeginOptions = {}): Promise<Transaction<Data> & JoinCalls> {
-    checkOptionsOf.begin(options);
+  async begin(given: BeginOptions = {}): Promise<Transaction<Data> & JoinCalls> {
+    const options = checkOptionsOf.begin(given);
     this.#checkOpen();
     checkBeginOptions(options);
     return admit(this.deps, options, transactionWeight, (time) => this.#begin(options, byHand, time), opening);
   }
 
   /** A snapshot for the program, which waits for admission. */
-  async admittedSnapshot(options: SnapshotOptions = {}): Promise<DatabaseSnapshot<Data>> {
-    checkOptionsOf.snapshot(options);
+  async admittedSnapshot(given: SnapshotOptions = {}): Promise<DatabaseSnapshot<Data>> {
+    const options = checkOptionsOf.snapshot(given);
     return admit(this.deps, options, 1, (time) => this.snapshot(options, time.options.sinceMs), opening);
   }
 

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { isUsableSignal } from '@flotilla/runtime';
+import { isUsableSignal, type Milliseconds } from '@flotilla/runtime';
 import { TransactionError } from './transaction-error.ts';
 
 /** The options with which a transaction begins. */
@@ -13,7 +13,7 @@ export interface BeginOptions {
    * The whole time of `transaction`, its closure included; with `begin`, the time of each call. With 0 no call waits for a lock. Unless
    * given, the closure may take any time, and each of its calls has the configured time.
    */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
   /** Gives up what is under way. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -21,7 +21,7 @@ export interface BeginOptions {
 /** The options of a locking read. */
 export interface LockOptions {
   /** How long to wait for a transaction that has locked the key; 0 not to wait at all. */
-  readonly waitMs?: number | undefined;
+  readonly waitMs?: Milliseconds | undefined;
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for an invalid duration; `undefined` stands for the configured one. */

@@ -156,14 +156,14 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#end.fences.push(fence);
   }
 
-  async getForUpdate(data: DataInput, options: LockOptions = {}): Promise<Data | undefined> {
-    checkOptionsOf.getForUpdate(options);
+  async getForUpdate(data: DataInput, given: LockOptions = {}): Promise<Data | undefined> {
+    const options = checkOptionsOf.getForUpdate(given);
     const [value] = await this.#readForUpdate([toKey('key', data)], options, false);
     return value === undefined ? undefined : this.#codec.decode(value);
   }
 
-  async getManyForUpdate(keys: readonly DataInput[], options: LockOptions = {}): Promise<(Data | undefined)[]> {
-    checkOptionsOf.getManyForUpdate(options);
+  async getManyForUpdate(keys: readonly DataInput[], given: LockOptions = {}): Promise<(Data | undefined)[]> {
+    const options = checkOptionsOf.getManyForUpdate(given);
     if (!Array.isArray(keys))
       throw new TransactionError('invalidArgument', `keys: must be an array, got ${typeof keys}`);
     checkLockCount(keys.length, this.#run.deps.config);
@@ -190,8 +190,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return during('commit', committing);
   }
 
-  async rollback(options?: CloseOptions): Promise<void> {
-    checkOptionsOf.rollback(options);
+  async rollback(given?: CloseOptions): Promise<void> {
+    const options = checkOptionsOf.rollback(given);
     await this.#end.rollBack(options);
   }
 

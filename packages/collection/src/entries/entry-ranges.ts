@@ -137,8 +137,8 @@ export async function listIndexedCollections(
 }
 
 /** Each collection costs one scan for its first key, and one for its catalog of indexes. */
-async function findCollections(deps: ClientDependencies, options: CollectionCallOptions, namePrefix: string) {
-  checkOptions('collections', options, callOptions);
+async function findCollections(deps: ClientDependencies, given: CollectionCallOptions, namePrefix: string) {
+  const options = checkOptions('collections', given, callOptions);
   const reader = await withinTime(deps, options, (time) => freshReader(deps, time));
   const names: string[] = [];
   const indexed: string[] = [];

@@ -1,12 +1,12 @@
 import { types } from 'node:util';
-import { asDate, type TemporalInstant } from '@flotilla/runtime';
+import { asDate, type Milliseconds, type TemporalInstant } from '@flotilla/runtime';
 import { entryValue, storedValue, withContent } from '@flotilla/txn-format';
 import { checkedTtl, invalid, shown } from '../call-options.ts';
 
 /** An expiry for a write. */
 export interface ExpiryOptions {
   /** The key expires this long after the write. */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: Milliseconds | undefined;
   /** The key expires at this time, given as a `Date`, an `Instant` or Unix time in milliseconds. A time that has passed removes the key. */
   readonly expiresAt?: Date | TemporalInstant | number | undefined;
   /** The key keeps the expiry that it has. */

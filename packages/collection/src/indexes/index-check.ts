@@ -18,9 +18,9 @@ export async function checkIndex<Key>(
   deps: IndexDependencies,
   shape: CollectionShape<unknown, Key>,
   name: string,
-  options: IndexWorkOptions = {},
+  given: IndexWorkOptions = {},
 ): Promise<IndexCheck<Key>> {
-  checkOptions('checkIndex', options, workOptions);
+  const options = checkOptions('checkIndex', given, workOptions);
   checkIndexName(name);
   const reader = await deps.snapshotReader({ signal: options.signal, timeoutMs: options.timeoutMs });
   const rows = await readyIndex(reader, shape.name, name);

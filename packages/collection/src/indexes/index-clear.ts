@@ -4,9 +4,16 @@
 import { observeMethods } from '@flotilla/client';
 import { weightOfRange } from '@flotilla/client/routing';
 import { keyOfText, keyText } from '@flotilla/region';
+import { inMilliseconds } from '@flotilla/runtime';
 import { admit, type BytePair } from '@flotilla/txn-client';
 import { expiryOf, IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
-import { callOptions, checkOptions, type CollectionCallOptions as Options, type ReadOptions } from '../call-options.ts';
+import {
+  callOptions,
+  checkOptions,
+  invalid,
+  type CollectionCallOptions as Options,
+  type ReadOptions,
+} from '../call-options.ts';
 import type { Home } from '../entries/collection-home.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { indexWrites } from '../observed-calls.ts';
@@ -59,7 +66,7 @@ export class CollectionIndexView<Value, Key> extends IndexView<Value, Key, ReadO
     const bounds = args.length === 0 ? {} : checkedBounds<Key>(args[0]);
     checkOptions('clear', args[1], callOptions);
     const { signal = bounds.signal, timeoutMs = bounds.timeoutMs } = args[1] ?? {};
-    const limits = { signal, timeoutMs };
+    const limits = inMilliseconds({ signal, timeoutMs }, invalid);
     const where = clearSelectorOf(this.#shape, bounds);
     const asked = withoutEquals(bounds);
     return admit(this.#deps, limits, weightOfRange(undefined), async () => {

@@ -1,6 +1,6 @@
 // Creating, listing and dropping the indexes of a collection.
 
-import { isPlainObject } from '@flotilla/runtime';
+import { inMilliseconds, isPlainObject } from '@flotilla/runtime';
 import { requireFeature, TransactionError } from '@flotilla/txn-client';
 import {
   type BuildFailure,
@@ -43,9 +43,10 @@ export async function createIndex(
   deps: IndexDependencies,
   shape: Shape,
   name: string,
-  options: IndexOptions,
+  given: IndexOptions,
 ): Promise<IndexInfo> {
-  const wanted = definitionOf(shape, name, options);
+  const wanted = definitionOf(shape, name, given);
+  const options = inMilliseconds(given, invalid);
   const limits = { signal: options.signal, timeoutMs: options.timeoutMs };
   const work = new CallersChange(deps, shape.name, limits);
   const found = (await work.read()).catalog;
@@ -102,9 +103,9 @@ export async function ensureIndexes(
   deps: IndexDependencies,
   shape: Shape,
   declared: IndexDeclarations | undefined,
-  options: EnsureIndexesOptions = {},
+  given: EnsureIndexesOptions = {},
 ): Promise<IndexInfo[]> {
-  checkOptions('ensureIndexes', options, workOptions);
+  const options = checkOptions('ensureIndexes', given, workOptions);
   const { onProgress, signal, timeoutMs } = options;
   if (onProgress !== undefined && typeof onProgress !== 'function')
     throw invalid(`onProgress: must be a function, got ${shown(onProgress)}`);
@@ -140,9 +141,9 @@ export async function dropIndex(
   deps: IndexDependencies,
   shape: Shape,
   name: string,
-  options: CollectionCallOptions = {},
+  given: CollectionCallOptions = {},
 ): Promise<boolean> {
-  checkOptions('dropIndex', options, callOptions);
+  const options = checkOptions('dropIndex', given, callOptions);
   checkIndexName(name);
   const work = new CallersChange(deps, shape.name, options);
   let id: string | undefined;
@@ -160,9 +161,9 @@ export async function dropIndex(
 export async function listIndexes(
   deps: IndexDependencies,
   shape: Shape,
-  options: CollectionCallOptions = {},
+  given: CollectionCallOptions = {},
 ): Promise<IndexInfo[]> {
-  checkOptions('indexes', options, callOptions);
+  const options = checkOptions('indexes', given, callOptions);
   const { catalog, change } = await new CallersChange(deps, shape.name, options).read();
   return catalog.indexes.filter((index) => !isRebuild(index)).map((index) => infoOf(shape, catalog, index, change));
 }
@@ -236,9 +237,9 @@ function checkRoom({ dropped, indexes }: IndexCatalog): void {
     throw invalid(`createIndex: the rows of ${dropped.length} dropped indexes are not removed yet; try again later`);
 }
 
-function definitionOf(shape: Shape, name: string, options: IndexOptions): Definition {
+function definitionOf(shape: Shape, name: string, given: IndexOptions): Definition {
   checkIndexName(name);
-  checkOptions('createIndex', options, { ...workOptions, on: true, unique: true, where: true });
+  const options = checkOptions('createIndex', given, { ...workOptions, on: true, unique: true, where: true });
   const definition = definitionIn(options ?? {});
   if (shape.hasOwnCodec) {
     const reason = 'every program that writes the collection has to read the fields, and only this one has the codec';

@@ -1,7 +1,7 @@
 import { type CallPlans, observeMethods } from '@flotilla/client';
 import { weightOfRange } from '@flotilla/client/routing';
 import { indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
-import { isPlainObject } from '@flotilla/runtime';
+import { inMilliseconds, isPlainObject } from '@flotilla/runtime';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, IndexRows, isRebuild, type RowField, RowSelection, rowsPrefixOf } from '@flotilla/txn-format';
@@ -417,7 +417,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     // Each row leads to an entry.
     return (
       this.#source.admit?.(
-        { maxStaleMs, signal, timeoutMs, ...options },
+        inMilliseconds({ maxStaleMs, signal, timeoutMs, ...options }, invalid),
         2 * weightOfRange(readsAll ? undefined : limit),
         work,
       ) ?? work()
@@ -426,7 +426,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
 
   #admitFind(call: string, given: IndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {
     const find = () => this.#find(call, given, options);
-    return this.#source.admit?.({ ...options }, 1, find) ?? find();
+    return this.#source.admit?.(inMilliseconds({ ...options }, invalid), 1, find) ?? find();
   }
 
   async *#scan<Item>(
@@ -451,10 +451,10 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     }
   }
 
-  async #find(call: string, given: IndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {
+  async #find(call: string, given: IndexValue, givenOptions: Options | undefined): Promise<FoundEntry | undefined> {
     const fields = partsIn(given);
     const bounds = { prefix: fields as IndexValue };
-    checkOptions(call, options, this.#source.options);
+    const options = checkOptions(call, givenOptions, this.#source.options);
     const known = this.#source.knownIndexes?.get(this.#knownAs);
     const isLikeKnown = known?.rows.kinds.length === fields.length && known.rows.canHold(fields);
     const isUnique = isLikeKnown && known.rows.index.unique && this.#readsStored(known.rows, bounds);
@@ -550,16 +550,15 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     call: string,
     given: unknown,
     known: object,
-    options: Options | undefined,
+    givenOptions: Options | undefined,
     firstOf: (range: StoredRange, limit: number, rows: IndexRows) => FirstScan,
   ) {
     const names = namesOf(known, this.#source.options);
-    if (isRange(given)) checkRange(call, given, names);
     const bounds: IndexScan<Key> & ReadOptions = isRange(given)
-      ? { ...given }
+      ? { ...checkRange(call, given, names) }
       : { prefix: partsIn(given) as IndexValue };
     const asked = withoutEquals(bounds);
-    checkOptions(call, options, this.#source.options);
+    const options = checkOptions(call, givenOptions, this.#source.options);
     const limit = checkedLimit(bounds);
     const limits = { maxStaleMs: bounds.maxStaleMs, signal: bounds.signal, timeoutMs: bounds.timeoutMs, ...options };
     const isReverse = bounds.reverse === true;

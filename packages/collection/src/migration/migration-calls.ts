@@ -1,3 +1,4 @@
+import type { Milliseconds } from '@flotilla/runtime';
 import type { CollectionCallOptions } from '../call-options.ts';
 
 /** What a step of `migrate` is given. */
@@ -30,7 +31,7 @@ export interface MigrateOptions extends CollectionCallOptions {
   /** Keeps the steps of programs apart that share a database; `'default'` unless given. Their state is the collection `migrations:NAME`. */
   readonly name?: string | undefined;
   /** Another process takes a step over when this one has been silent for so long; 10,000 unless given. */
-  readonly leaseMs?: number | undefined;
+  readonly leaseMs?: Milliseconds | undefined;
   /**
    * The last step that was removed from the program. Data that have not been through it are refused, and so is a new database.
    * 0 says that the program's first step needs no earlier one, whatever its number.

@@ -44,9 +44,15 @@ const passingCodes = new Set(['unavailable', 'outcomeUnknown', 'lockTimeout', 'c
 export async function migrate(
   deps: CollectionDependencies,
   steps: MigrationSteps,
-  options: MigrateOptions = {},
+  given: MigrateOptions = {},
 ): Promise<MigrationResult> {
-  checkOptions('migrate', options, { ...callOptions, name: true, leaseMs: true, startsAfter: true, onProgress: true });
+  const options = checkOptions('migrate', given, {
+    ...callOptions,
+    name: true,
+    leaseMs: true,
+    startsAfter: true,
+    onProgress: true,
+  });
   const { leaseMs = leaseLimitsMs.usual, name = defaultName, onProgress, startsAfter } = options;
   if (typeof name !== 'string' || name === '' || name.length > maxNameLength)
     throw invalid(`name: must have 1 to ${maxNameLength} characters, got ${shown(name)}`);

@@ -1,3 +1,4 @@
+import type { Milliseconds } from '@flotilla/runtime';
 import type { Entry } from '../entries/entry.ts';
 import type { Bound, KeyRange } from '../entries/key-range.ts';
 
@@ -24,11 +25,11 @@ export interface ChangesOptions {
   /** Gives each change the value that it has replaced. */
   readonly previous?: boolean | undefined;
   /** How often quiet ranges give a newer cursor; 3,000 unless given. Keep it well below the lifetime of old versions. */
-  readonly progressMs?: number | undefined;
+  readonly progressMs?: Milliseconds | undefined;
   /** Ends the iteration, without an error. */
   readonly signal?: AbortSignal | undefined;
   /** How long the cluster may be unavailable before the feed fails. Unless given, the feed keeps trying. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
 }
 
 /** A change of one key. A comparison of `range` narrows the types of its key and value. */

@@ -22,11 +22,11 @@ export function commitsOf(
   deps: WatchDependencies,
   clusterId: () => number,
   given: unknown,
-  options: ChangesOptions = {},
+  givenOptions: ChangesOptions = {},
 ): AsyncIterableIterator<Commit> {
   try {
     const named = namedRangesOf(given, deps.home);
-    checkOptions('changes', options, known);
+    const options = checkOptions('changes', givenOptions, known);
     const { after, progressMs = progress.usualMs, signal, timeoutMs } = options;
     if (!(typeof progressMs === 'number' && progressMs >= progress.leastMs && progressMs <= progress.mostMs))
       throw invalid(`progressMs: must be from ${progress.leastMs} to ${progress.mostMs}, got ${shown(progressMs)}`);

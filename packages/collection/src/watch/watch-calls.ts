@@ -1,3 +1,5 @@
+import type { Milliseconds } from '@flotilla/runtime';
+
 /**
  * What a watch gives. `current` says that the watch has caught up. `reset` says that the history is gone: the watcher forgets what it
  * knows, and gets the present entries as puts, and then `current`. Each type is a member of its own, or a change would not narrow by one check after another.
@@ -61,5 +63,5 @@ export interface WatchOptions {
   /** Ends the iteration, without an error. */
   readonly signal?: AbortSignal | undefined;
   /** How long the cluster may be unavailable before the watch fails. Unless given, the watch keeps trying. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
 }

@@ -1,3 +1,4 @@
+import type { Milliseconds } from '@flotilla/runtime';
 import type {
   DeleteRequest,
   DeleteResult,
@@ -15,7 +16,7 @@ export interface CallOptions {
   /** Gives the call up; a write that was sent by then rejects with `outcomeUnknown`. */
   readonly signal?: AbortSignal | undefined;
   /** The timeout of the whole call, retries included; the backend's default unless given. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
 }
 
 /** Asks for a lease. */

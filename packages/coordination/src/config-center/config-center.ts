@@ -139,8 +139,8 @@ export class ConfigCenter {
   }
 
   /** The value as it stands; `undefined` when there is none. */
-  async get(key: string, options: ConfigCallOptions = {}): Promise<ConfigValue | undefined> {
-    checkOptionsOf.get(options);
+  async get(key: string, given: ConfigCallOptions = {}): Promise<ConfigValue | undefined> {
+    const options = checkOptionsOf.get(given);
     const { backend, layout } = this.#parts;
     const { kvs } = await withCoordinationErrors(`reading ${shown(key)}`, () =>
       backend.range({ key: layout.valueKey(this.#full(key)) }, this.#steps(options)()),
@@ -152,9 +152,9 @@ export class ConfigCenter {
   async list(
     ...args: [] | [prefix: string, options?: ConfigCallOptions | undefined]
   ): Promise<{ readonly values: readonly ConfigValue[]; readonly version: bigint }> {
-    const [prefix, options = {}] = args.length === 0 ? [''] : args;
+    const [prefix, given = {}] = args.length === 0 ? [''] : args;
     checkPrefix(prefix);
-    checkOptionsOf.list(options);
+    const options = checkOptionsOf.list(given);
     const { backend, layout } = this.#parts;
     const { kvs, revision } = await withCoordinationErrors('listing configuration', () =>
       backend.range(layout.valueRange(this.#namespace + prefix), this.#steps(options)()),
@@ -163,8 +163,8 @@ export class ConfigCenter {
   }
 
   /** The version of the value; 0 when there is none. */
-  async getVersion(key: string, options: ConfigCallOptions = {}): Promise<bigint> {
-    checkOptionsOf.getVersion(options);
+  async getVersion(key: string, given: ConfigCallOptions = {}): Promise<bigint> {
+    const options = checkOptionsOf.getVersion(given);
     const { backend, layout } = this.#parts;
     const { kvs } = await withCoordinationErrors(`reading the version of ${shown(key)}`, () =>
       backend.range({ key: layout.valueKey(this.#full(key)), keysOnly: true }, this.#steps(options)()),
@@ -177,8 +177,8 @@ export class ConfigCenter {
    *
    * @throws {VersionConflictError} with code `conflict`; {ValidationError} when a schema refuses the value.
    */
-  async set(key: string, value: string, options: ConfigSetOptions = {}): Promise<ConfigValue> {
-    checkOptionsOf.set(options);
+  async set(key: string, value: string, given: ConfigSetOptions = {}): Promise<ConfigValue> {
+    const options = checkOptionsOf.set(given);
     const { version, metadata } = options;
     const [written] = await this.#transact([{ type: 'set', key, value, version, metadata }], options);
     return written as ConfigValue;
@@ -189,8 +189,8 @@ export class ConfigCenter {
    *
    * @throws {VersionConflictError} with code `conflict`.
    */
-  async delete(key: string, options: ConfigWriteOptions = {}): Promise<boolean> {
-    checkOptionsOf.delete(options);
+  async delete(key: string, given: ConfigWriteOptions = {}): Promise<boolean> {
+    const options = checkOptionsOf.delete(given);
     const { written } = await this.#write([{ type: 'delete', key, version: options.version }], options);
     return written[0]?.existed ?? false;
   }
@@ -203,9 +203,9 @@ export class ConfigCenter {
    */
   async transact(
     operations: readonly ConfigOperation[],
-    options: ConfigCallOptions & WriteNote = {},
+    given: ConfigCallOptions & WriteNote = {},
   ): Promise<readonly ConfigValue[]> {
-    checkOptionsOf.transact(options);
+    const options = checkOptionsOf.transact(given);
     for (const operation of operations) checkOptionsOf.operation(operation);
     return this.#transact(operations, options);
   }
@@ -226,8 +226,8 @@ export class ConfigCenter {
   }
 
   /** The latest `limit` versions, by rising version; of a deleted key too. Empty without `enableVersioning`. */
-  async getHistory(key: string, limit?: number, options: ConfigCallOptions = {}): Promise<readonly ConfigVersion[]> {
-    checkOptionsOf.getHistory(options);
+  async getHistory(key: string, limit?: number, given: ConfigCallOptions = {}): Promise<readonly ConfigVersion[]> {
+    const options = checkOptionsOf.getHistory(given);
     if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1)) {
       throw new ValidationError(`limit: must be a whole number from 1, got ${inspect(limit)}`);
     }
@@ -235,8 +235,8 @@ export class ConfigCenter {
   }
 
   /** One version of the history. @throws {ValidationError} when it is not kept, or never was. */
-  async getHistoryVersion(key: string, version: bigint, options: ConfigCallOptions = {}): Promise<ConfigVersion> {
-    checkOptionsOf.getHistoryVersion(options);
+  async getHistoryVersion(key: string, version: bigint, given: ConfigCallOptions = {}): Promise<ConfigVersion> {
+    const options = checkOptionsOf.getHistoryVersion(given);
     return this.#version(key, version, this.#steps(options));
   }
 
@@ -248,8 +248,8 @@ export class ConfigCenter {
   }
 
   /** The difference between two versions, in either order. @throws {ValidationError} when one is not kept. */
-  async diff(key: string, from: bigint, to: bigint, options: ConfigCallOptions = {}): Promise<ConfigDiff> {
-    checkOptionsOf.diff(options);
+  async diff(key: string, from: bigint, to: bigint, given: ConfigCallOptions = {}): Promise<ConfigDiff> {
+    const options = checkOptionsOf.diff(given);
     const next = this.#steps(options);
     return diffVersions(await this.#version(key, from, next), await this.#version(key, to, next));
   }
@@ -259,8 +259,8 @@ export class ConfigCenter {
    *
    * @throws {ValidationError} when the version is not kept, is a deletion, or its value fits the schema no more.
    */
-  async rollback(key: string, toVersion: bigint, options: ConfigSetOptions = {}): Promise<ConfigValue> {
-    checkOptionsOf.rollback(options);
+  async rollback(key: string, toVersion: bigint, given: ConfigSetOptions = {}): Promise<ConfigValue> {
+    const options = checkOptionsOf.rollback(given);
     const next = this.#steps(options);
     const { value } = await this.#version(key, toVersion, next);
     if (value === undefined) {
@@ -274,15 +274,15 @@ export class ConfigCenter {
   }
 
   /** The changes of one key. */
-  watch(key: string, options: ConfigWatchOptions = {}): ConfigWatch {
-    checkOptionsOf.watch(options);
+  watch(key: string, given: ConfigWatchOptions = {}): ConfigWatch {
+    const options = checkOptionsOf.watch(given);
     return this.#watch({ key: this.#parts.layout.valueKey(this.#full(key)) }, options);
   }
 
   /** The changes of all keys that begin with `prefix`; of all there are for an empty one. */
-  watchPrefix(prefix: string, options: ConfigWatchOptions = {}): ConfigWatch {
+  watchPrefix(prefix: string, given: ConfigWatchOptions = {}): ConfigWatch {
     checkPrefix(prefix);
-    checkOptionsOf.watchPrefix(options);
+    const options = checkOptionsOf.watchPrefix(given);
     return this.#watch(this.#parts.layout.valueRange(this.#namespace + prefix), options);
   }
 

@@ -1,3 +1,4 @@
+import type { Milliseconds } from '@flotilla/runtime';
 import type { WriteNote } from './config-record.ts';
 
 /** The options of every call. */
@@ -5,7 +6,7 @@ export interface ConfigCallOptions {
   /** Gives the call up; a write that was sent by then rejects with `outcomeUnknown`. */
   readonly signal?: AbortSignal | undefined;
   /** The timeout of the whole call; unless given, each request has the backend's default. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
 }
 
 /** The options of a write. */

@@ -1,4 +1,4 @@
-import { ConfigError, checkConfig, type LogLevel, wholeNumberViolations } from '@flotilla/runtime';
+import { ConfigError, checkConfig, inMilliseconds, type LogLevel, wholeNumberViolations } from '@flotilla/runtime';
 import { type ConfigCenterConfig, configCenterViolations } from '../config-center/config.ts';
 import {
   defaultServiceRegistryConfig,
@@ -157,14 +157,15 @@ export function resolveCoordinationConfig(
   partial: PartialCoordinationConfig = {},
   base: CoordinationConfig = defaultConfig,
 ): CoordinationConfig {
+  const refusal = (message: string) => new CoordinationConfigError([message]);
   const parts = {
-    serviceRegistry: Object.freeze({ ...base.serviceRegistry, ...partial.serviceRegistry }),
-    distributedLock: Object.freeze({ ...base.distributedLock, ...partial.distributedLock }),
-    configCenter: Object.freeze({ ...base.configCenter, ...partial.configCenter }),
-    retry: Object.freeze({ ...base.retry, ...partial.retry }),
+    serviceRegistry: Object.freeze({ ...base.serviceRegistry, ...inMilliseconds(partial.serviceRegistry, refusal) }),
+    distributedLock: Object.freeze({ ...base.distributedLock, ...inMilliseconds(partial.distributedLock, refusal) }),
+    configCenter: Object.freeze({ ...base.configCenter, ...inMilliseconds(partial.configCenter, refusal) }),
+    retry: Object.freeze({ ...base.retry, ...inMilliseconds(partial.retry, refusal) }),
   };
   return checkConfig<CoordinationConfig>(
-    { ...pickConfig(base), ...pickConfig(partial), ...parts },
+    { ...pickConfig(base), ...inMilliseconds(pickConfig(partial), refusal), ...parts },
     { violationsOf: coordinationViolations, refuse: (violations) => new CoordinationConfigError(violations) },
   );
 }

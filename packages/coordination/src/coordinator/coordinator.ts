@@ -177,8 +177,8 @@ export class Coordinator implements AsyncDisposable {
    * Releases locks, takes registrations out and ends watches; idempotent. Unless the backend was passed in, it also closes all other
    * sessions over `backend`, and then the backend.
    */
-  async close(options?: CloseOptions): Promise<void> {
-    checkCloseOptions(options);
+  async close(given?: CloseOptions): Promise<void> {
+    const options = checkCloseOptions(given);
     await this.#singleClose.run(options, (closing) => this.#close(closing));
   }
 

@@ -1,4 +1,4 @@
-import type { CloseOptions } from '@flotilla/runtime';
+import type { CloseOptions, Milliseconds } from '@flotilla/runtime';
 import type { CallOptions } from '../backend/coordination-backend.ts';
 import type { ConfigCallOptions, ConfigSetOptions } from '../config-center/config-options.ts';
 import type { ConfigValue } from '../config-center/config-value.ts';
@@ -86,7 +86,7 @@ export async function getServiceConnection(
 }
 
 /** Acquires an exclusive lock. @param ttlMs How long it outlasts its holder's process. */
-export async function acquireLock(key: string, ttlMs?: number, call?: AcquireOptions): Promise<Lock> {
+export async function acquireLock(key: string, ttlMs?: Milliseconds, call?: AcquireOptions): Promise<Lock> {
   return (await defaultCoordinator()).lock().acquire(key, { ttlMs, ...call });
 }
 
@@ -100,12 +100,12 @@ export async function acquireReentrantLock(
 }
 
 /** Acquires a lock together with other readers. */
-export async function acquireReadLock(key: string, ttlMs?: number, call?: AcquireOptions): Promise<Lock> {
+export async function acquireReadLock(key: string, ttlMs?: Milliseconds, call?: AcquireOptions): Promise<Lock> {
   return (await defaultCoordinator()).lock().acquireReadLock(key, { ttlMs, ...call });
 }
 
 /** Acquires an exclusive lock, waiting for readers too. */
-export async function acquireWriteLock(key: string, ttlMs?: number, call?: AcquireOptions): Promise<Lock> {
+export async function acquireWriteLock(key: string, ttlMs?: Milliseconds, call?: AcquireOptions): Promise<Lock> {
   return (await defaultCoordinator()).lock().acquireWriteLock(key, { ttlMs, ...call });
 }
 

@@ -101,9 +101,9 @@ export class ObservedBackend implements CoordinationBackend {
     return this.#call('leases', options, (each) => this.#backend.leases(each));
   }
 
-  watch(request: WatchRequest, options?: { readonly signal?: AbortSignal | undefined }): Watch {
+  watch(request: WatchRequest, given?: { readonly signal?: AbortSignal | undefined }): Watch {
     checkRequestOf.watch(request);
-    checkOptionsOf.watch(options);
+    const options = checkOptionsOf.watch(given);
     const watch = this.#backend.watch(request, options);
     const { metrics } = this.#around.observer;
     return metrics === undefined ? watch : new CountedWatch(watch, metrics);
@@ -138,12 +138,13 @@ export class ObservedBackend implements CoordinationBackend {
 
   #call<T>(
     name: keyof typeof checkOptionsOf,
-    options: StepOptions | undefined,
+    given: StepOptions | undefined,
     call: (options: CallOptions) => Promise<T>,
   ): Promise<T> {
+    let options = given;
     try {
       // The options of a step are not the user's, whose own were checked by the whole call.
-      if (options?.wholeMs === undefined) checkOptionsOf[name](options);
+      if (given?.wholeMs === undefined) options = checkOptionsOf[name](given);
     } catch (error) {
       return Promise.reject(error);
     }

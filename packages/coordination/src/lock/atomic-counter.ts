@@ -33,14 +33,14 @@ export class AtomicCounter {
     this.#what = `the counter ${JSON.stringify(counter)}`;
   }
 
-  async get(options: ScopeOptions = {}): Promise<bigint> {
-    checkOptionsOf.get(options);
+  async get(given: ScopeOptions = {}): Promise<bigint> {
+    const options = checkOptionsOf.get(given);
     return (await this.#read(options)).value;
   }
 
   /** Adds to the counter, and returns its new value. */
-  async add(by: bigint, options: ScopeOptions = {}): Promise<bigint> {
-    checkOptionsOf.add(options);
+  async add(by: bigint, given: ScopeOptions = {}): Promise<bigint> {
+    const options = checkOptionsOf.add(given);
     const { runtime } = this.#options;
     using scope = callScope(runtime, `counting on ${this.#what}`, options);
     const { signal } = scope;
@@ -59,8 +59,8 @@ export class AtomicCounter {
   }
 
   /** Sets the counter if its value is `expected`; returns whether it was. */
-  async compareAndSet(expected: bigint, value: bigint, options: ScopeOptions = {}): Promise<boolean> {
-    checkOptionsOf.compareAndSet(options);
+  async compareAndSet(expected: bigint, value: bigint, given: ScopeOptions = {}): Promise<boolean> {
+    const options = checkOptionsOf.compareAndSet(given);
     const { runtime } = this.#options;
     using scope = callScope(runtime, `setting ${this.#what}`, options);
     const { signal } = scope;

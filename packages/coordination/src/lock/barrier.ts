@@ -28,8 +28,8 @@ export class Barrier {
   }
 
   /** Raises the barrier. @throws {ConflictError} when it is up. */
-  async hold(options: ScopeOptions = {}): Promise<void> {
-    checkOptionsOf.hold(options);
+  async hold(given: ScopeOptions = {}): Promise<void> {
+    const options = checkOptionsOf.hold(given);
     const key = this.#key;
     const request = {
       compare: [{ key, target: 'createRevision', createRevision: 0n, result: '=' }],
@@ -43,8 +43,8 @@ export class Barrier {
   }
 
   /** Lowers the barrier, which releases all waiters; idempotent. */
-  async release(options: ScopeOptions = {}): Promise<void> {
-    checkOptionsOf.release(options);
+  async release(given: ScopeOptions = {}): Promise<void> {
+    const options = checkOptionsOf.release(given);
     const { backend, runtime } = this.#options;
     using scope = callScope(runtime, `taking down ${this.#what}`, options);
     await callPersistently(runtime, scope.signal, `taking down ${this.#what}`, (call) =>
@@ -57,8 +57,8 @@ export class Barrier {
     return namingCaller(this.#wait(options));
   }
 
-  async #wait(options: ScopeOptions): Promise<void> {
-    checkOptionsOf.wait(options);
+  async #wait(given: ScopeOptions): Promise<void> {
+    const options = checkOptionsOf.wait(given);
     const { backend, runtime } = this.#options;
     const action = `waiting at ${this.#what}`;
     using scope = callScope(runtime, action, options);

@@ -1,4 +1,4 @@
-import { assert, type CloseOptions, onceAborted, untilAborted } from '@flotilla/runtime';
+import { assert, type CloseOptions, type Milliseconds, onceAborted, untilAborted } from '@flotilla/runtime';
 import type { ScopeOptions } from '../call-scope.ts';
 import { optionCheck, ValidationError } from '../coordination-error.ts';
 import { HeldLock } from './held-lock.ts';
@@ -19,7 +19,7 @@ export interface DistributedLockOptions extends LineOptions {
 /** How a lock is acquired. */
 export interface AcquireOptions extends ScopeOptions {
   /** The longest that the lock outlasts its holder's process, at least 1; the default of these locks unless given. */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: Milliseconds | undefined;
   /** The owner of the lock: stored with the lock for people to read, and compared by `acquireReentrant`; `host:pid` unless given. */
   readonly owner?: string | undefined;
 }
@@ -57,8 +57,8 @@ export class DistributedLock implements AsyncDisposable {
    *
    * @throws {TimeoutError} when its time was over, {CancelledError} when the signal aborted; nothing is left behind.
    */
-  async acquire(key: string, options: AcquireOptions = {}): Promise<Lock> {
-    checkOptionsOf.acquire(options);
+  async acquire(key: string, given: AcquireOptions = {}): Promise<Lock> {
+    const options = checkOptionsOf.acquire(given);
     return await this.#acquire(key, 'exclusive', options);
   }
 
@@ -71,9 +71,9 @@ export class DistributedLock implements AsyncDisposable {
   async withLock<Result>(
     key: string,
     body: (lock: Lock) => Result | Promise<Result>,
-    options: AcquireOptions = {},
+    given: AcquireOptions = {},
   ): Promise<Result> {
-    checkOptionsOf.withLock(options);
+    const options = checkOptionsOf.withLock(given);
     if (typeof body !== 'function') throw new ValidationError(`body must be a function, not ${typeof body}`);
     const lock = await this.#acquire(key, 'exclusive', options);
     try {
@@ -88,20 +88,20 @@ export class DistributedLock implements AsyncDisposable {
   }
 
   /** Acquires a lock if it is free and nobody waits for it; otherwise `undefined`, at once. */
-  async tryAcquire(key: string, options: AcquireOptions = {}): Promise<Lock | undefined> {
-    checkOptionsOf.tryAcquire(options);
+  async tryAcquire(key: string, given: AcquireOptions = {}): Promise<Lock | undefined> {
+    const options = checkOptionsOf.tryAcquire(given);
     return await this.#stand(key, 'exclusive', options, true);
   }
 
   /** Acquires a lock together with other readers; waits for writers that came before, so that none of them starves. */
-  async acquireReadLock(key: string, options: AcquireOptions = {}): Promise<Lock> {
-    checkOptionsOf.acquireReadLock(options);
+  async acquireReadLock(key: string, given: AcquireOptions = {}): Promise<Lock> {
+    const options = checkOptionsOf.acquireReadLock(given);
     return await this.#acquire(key, 'shared', options);
   }
 
   /** Acquires an exclusive lock, waiting for readers and writers that came before: the same as `acquire`. */
-  async acquireWriteLock(key: string, options: AcquireOptions = {}): Promise<Lock> {
-    checkOptionsOf.acquireWriteLock(options);
+  async acquireWriteLock(key: string, given: AcquireOptions = {}): Promise<Lock> {
+    const options = checkOptionsOf.acquireWriteLock(given);
     return await this.#acquire(key, 'exclusive', options);
   }
 
@@ -111,8 +111,11 @@ export class DistributedLock implements AsyncDisposable {
    *
    * @throws {ValidationError} without an owner, or where re-entrant locks are switched off.
    */
-  async acquireReentrant(key: string, options: AcquireOptions & { readonly owner: string }): Promise<ReentrantLock> {
-    checkOptionsOf.acquireReentrant(options);
+  async acquireReentrant(
+    key: string,
+    givenOptions: AcquireOptions & { readonly owner: string },
+  ): Promise<ReentrantLock> {
+    const options = checkOptionsOf.acquireReentrant(givenOptions);
     const { owner } = options;
     if (this.#options.enableReentrant === false) throw new ValidationError('re-entrant locks are switched off');
     if (owner === undefined || owner === '') throw new ValidationError('owner must be given, and not empty');
@@ -137,8 +140,8 @@ export class DistributedLock implements AsyncDisposable {
    * Acquires several locks, all or none. They are acquired in the order of their names, so that two callers that want the same locks never
    * deadlock.
    */
-  async acquireAll(keys: readonly string[], options: AcquireOptions = {}): Promise<MultiLock> {
-    checkOptionsOf.acquireAll(options);
+  async acquireAll(keys: readonly string[], given: AcquireOptions = {}): Promise<MultiLock> {
+    const options = checkOptionsOf.acquireAll(given);
     const sorted = [...new Set(keys)].sort();
     if (sorted.length === 0) throw new ValidationError('keys must not be empty');
     using scope = this.#tracker.scope('acquiring locks', options);

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { namingCaller } from '@flotilla/client';
 import { successorOf } from '@flotilla/region';
+import type { Milliseconds } from '@flotilla/runtime';
 import type { KeyValue } from '../backend/key-value.ts';
 import { callScope, type ScopeOptions, scopeOptions } from '../call-scope.ts';
 import { ConflictError, optionCheck, ValidationError } from '../coordination-error.ts';
@@ -15,7 +16,7 @@ import { intervalWithin } from './session-hold.ts';
 /** How a double barrier is entered. */
 export interface EnterOptions extends ScopeOptions {
   /** How long the participant is waited for when its process is gone, at least 1. */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: Milliseconds | undefined;
 }
 
 /** A participant that has entered a double barrier. */
@@ -66,8 +67,8 @@ export class DoubleBarrier {
     return namingCaller(this.#join(options));
   }
 
-  async #join(options: EnterOptions): Promise<Participant> {
-    checkOptionsOf.enter(options);
+  async #join(given: EnterOptions): Promise<Participant> {
+    const options = checkOptionsOf.enter(given);
     const { backend, runtime, renewIntervalMs } = this.#options;
     const ttlMs = options.ttlMs ?? this.#options.defaultTtlMs ?? defaultTtlMs;
     using bounds = callScope(runtime, `entering ${this.#what}`, options);
@@ -213,8 +214,8 @@ class BarrierParticipant implements Participant {
     return this.#session.signal;
   }
 
-  async leave(options: ScopeOptions = {}): Promise<void> {
-    checkOptionsOf.leave(options);
+  async leave(given: ScopeOptions = {}): Promise<void> {
+    const options = checkOptionsOf.leave(given);
     if (this.#isOut) return;
     await this.#leave(options);
     this.#isOut = true;

@@ -1,4 +1,4 @@
-import { assert, type CloseOptions, utf8TextOf } from '@flotilla/runtime';
+import { assert, type CloseOptions, type Milliseconds, utf8TextOf } from '@flotilla/runtime';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { ScopeOptions } from '../call-scope.ts';
 import { optionCheck, ValidationError } from '../coordination-error.ts';
@@ -27,7 +27,7 @@ export interface Leader {
 /** The options of a campaign. */
 export interface CampaignOptions extends ScopeOptions {
   /** The longest that the leadership outlasts its process, at least 1; the default of the election unless given. */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: Milliseconds | undefined;
 }
 
 /** The options of `election.run`. */
@@ -65,8 +65,8 @@ export class Leadership extends SessionHold {
   }
 
   /** Publishes a new value to observers. @throws {NotHeldError} when another candidate may lead. */
-  async proclaim(value: string | Uint8Array, options: LockCallOptions = {}): Promise<void> {
-    checkOptionsOf.proclaim(options);
+  async proclaim(value: string | Uint8Array, given: LockCallOptions = {}): Promise<void> {
+    const options = checkOptionsOf.proclaim(given);
     await this.replaceValue(typeof value === 'string' ? Buffer.from(value) : value, options);
   }
 
@@ -97,8 +97,8 @@ export class Election implements AsyncDisposable {
   }
 
   /** Campaigns with a value for observers; resolves when this candidate leads. @throws as `DistributedLock.acquire`. */
-  async campaign(value: string | Uint8Array, options: CampaignOptions = {}): Promise<Leadership> {
-    checkOptionsOf.campaign(options);
+  async campaign(value: string | Uint8Array, given: CampaignOptions = {}): Promise<Leadership> {
+    const options = checkOptionsOf.campaign(given);
     const what = `the leadership of ${JSON.stringify(this.election)}`;
     const place = { name: this.#name, kind: 'exclusive', value: Buffer.from(value) } as const;
     const leadership = await this.#tracker.acquire({ ...options, what, place }, (hold) => {
@@ -117,9 +117,9 @@ export class Election implements AsyncDisposable {
    */
   async run(
     lead: (signal: AbortSignal, leadership: Leadership) => unknown,
-    options: ElectionRunOptions = {},
+    given: ElectionRunOptions = {},
   ): Promise<void> {
-    checkOptionsOf.run(options);
+    const options = checkOptionsOf.run(given);
     const { runtime } = this.#options;
     const log = (error: unknown): void =>
       runtime.logger.warn('a candidate has failed', { election: this.election, error });
@@ -132,8 +132,8 @@ export class Election implements AsyncDisposable {
   }
 
   /** The current leader; `undefined` when there is none. */
-  async leader(options: ScopeOptions = {}): Promise<Leader | undefined> {
-    checkOptionsOf.leader(options);
+  async leader(given: ScopeOptions = {}): Promise<Leader | undefined> {
+    const options = checkOptionsOf.leader(given);
     using scope = this.#tracker.scope('reading a leader', options);
     const { first } = await this.#look(scope.signal);
     return first === undefined ? undefined : leaderOf(first);
@@ -143,10 +143,8 @@ export class Election implements AsyncDisposable {
    * Yields the current leader and all changes: each leader and each proclamation as it comes, `undefined` whenever nobody leads. A leader
    * that came and went between two reads may be left out; the last one never is. Ends with the signal, by a `CancelledError`.
    */
-  async *observe(
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): AsyncGenerator<Leader | undefined, void> {
-    checkOptionsOf.observe(options);
+  async *observe(given: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<Leader | undefined, void> {
+    const options = checkOptionsOf.observe(given);
     using scope = this.#tracker.scope('observing an election', options);
     const { signal } = scope;
     for (let isVacant = false; ;) {

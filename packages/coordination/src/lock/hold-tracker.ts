@@ -72,8 +72,8 @@ export class HoldTracker implements AsyncDisposable {
   }
 
   /** Idempotent. Resolves when all was released and nothing is left of abandoned waits, or at the limits. */
-  async close(options?: CloseOptions): Promise<void> {
-    checkCloseOptions(options);
+  async close(given?: CloseOptions): Promise<void> {
+    const options = checkCloseOptions(given);
     const { backend, runtime } = this.options;
     const closing = Closing.of(runtime, options);
     this.#closed.abort(new ClosedError(`${this.#what} closed`));

@@ -1,4 +1,4 @@
-import type { CloseOptions } from '@flotilla/runtime';
+import type { CloseOptions, Milliseconds } from '@flotilla/runtime';
 import type { PutRequest, TransactionRequest, TransactionResult } from '../backend/transaction.ts';
 
 /** The options of every call on a lock. */
@@ -31,7 +31,7 @@ export interface Lock extends AsyncDisposable {
    *
    * @throws {NotHeldError} when there is nothing to renew, with the loss as its cause.
    */
-  renew(ttlMs?: number, options?: LockCallOptions): Promise<void>;
+  renew(ttlMs?: Milliseconds, options?: LockCallOptions): Promise<void>;
   /**
    * Frees the lock; idempotent, and nothing to do for a lost one. Resolves when the next in line can go on, or with a warning when the wait
    * is given up, and rejects with a `CancelledError` when `signal` aborts. The lock is then freed in the background, or by its ttl.

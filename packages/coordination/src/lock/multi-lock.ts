@@ -1,4 +1,4 @@
-import { type CloseOptions, whenAborted } from '@flotilla/runtime';
+import { type CloseOptions, type Milliseconds, whenAborted } from '@flotilla/runtime';
 import type { Lock, LockCallOptions } from './lock.ts';
 
 /** Several locks that are held together: all of them, or it does not count as held. */
@@ -32,7 +32,7 @@ export class MultiLock implements AsyncDisposable {
   }
 
   /** Renews all of them. @throws {NotHeldError} when one is not held. */
-  async renew(ttlMs?: number, options?: LockCallOptions): Promise<void> {
+  async renew(ttlMs?: Milliseconds, options?: LockCallOptions): Promise<void> {
     await Promise.all(this.locks.map((lock) => lock.renew(ttlMs, options)));
   }
 

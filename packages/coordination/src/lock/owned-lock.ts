@@ -1,4 +1,4 @@
-import type { CloseOptions } from '@flotilla/runtime';
+import type { CloseOptions, Milliseconds } from '@flotilla/runtime';
 import type { TransactionRequest, TransactionResult } from '../backend/transaction.ts';
 import type { GuardedPutOptions, Lock, LockCallOptions, ReentrantLock } from './lock.ts';
 import { NotHeldError } from './lock-error.ts';
@@ -49,7 +49,7 @@ export class OwnedLock implements ReentrantLock {
     return this.isHeld ? this.#count : 0;
   }
 
-  renew(ttlMs?: number, options?: LockCallOptions): Promise<void> {
+  renew(ttlMs?: Milliseconds, options?: LockCallOptions): Promise<void> {
     return this.#lock.renew(ttlMs, options);
   }
 

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { assert, type CloseOptions } from '@flotilla/runtime';
+import { assert, type CloseOptions, type Milliseconds } from '@flotilla/runtime';
 import type { CallOptions } from '../backend/coordination-backend.ts';
 import { type ScopeOptions, scopeOptions } from '../call-scope.ts';
 import { optionCheck, ValidationError } from '../coordination-error.ts';
@@ -15,7 +15,7 @@ import type { HeldKey, Turn } from './stand-in-line.ts';
 /** How a permit is acquired. */
 export interface PermitOptions extends ScopeOptions {
   /** The longest that the permit outlasts its process, at least 1; the default of the semaphore unless given. */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: Milliseconds | undefined;
   /** Stored with the permit, for people to read; `host:pid` unless given. */
   readonly owner?: string | undefined;
 }
@@ -65,22 +65,22 @@ export class Semaphore implements AsyncDisposable {
   }
 
   /** Acquires a permit, waiting behind earlier requests. @throws as `DistributedLock.acquire`. */
-  async acquire(options: PermitOptions = {}): Promise<Permit> {
-    checkOptionsOf.acquire(options);
+  async acquire(given: PermitOptions = {}): Promise<Permit> {
+    const options = checkOptionsOf.acquire(given);
     const permit = await this.#stand(options, false);
     assert(permit !== undefined, 'a wait ends with a permit or with an error');
     return permit;
   }
 
   /** Acquires a permit if one is free and nobody waits; otherwise `undefined`, at once. */
-  async tryAcquire(options: PermitOptions = {}): Promise<Permit | undefined> {
-    checkOptionsOf.tryAcquire(options);
+  async tryAcquire(given: PermitOptions = {}): Promise<Permit | undefined> {
+    const options = checkOptionsOf.tryAcquire(given);
     return this.#stand(options, true);
   }
 
   /** How many permits are held now. */
-  async held(options: ScopeOptions = {}): Promise<number> {
-    checkOptionsOf.held(options);
+  async held(given: ScopeOptions = {}): Promise<number> {
+    const options = checkOptionsOf.held(given);
     using scope = this.#tracker.scope('counting permits', options);
     return (await this.#count(scope.signal)).count;
   }

@@ -1,5 +1,13 @@
 import { inspect } from 'node:util';
-import { assert, type CloseOptions, Closing, closeOptionCheck, type Runtime, whenAborted } from '@flotilla/runtime';
+import {
+  asMilliseconds,
+  assert,
+  type CloseOptions,
+  Closing,
+  closeOptionCheck,
+  type Runtime,
+  whenAborted,
+} from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Compare, Operation, TransactionRequest, TransactionResult } from '../backend/transaction.ts';
 import { callScope } from '../call-scope.ts';
@@ -72,9 +80,10 @@ export class SessionHold implements AsyncDisposable {
     return this.#controller.signal.aborted ? 0 : leftMs;
   }
 
-  async renew(ttlMs: number = this.#ttlMs, options: LockCallOptions = {}): Promise<void> {
-    checkOptionsOf.renew(options);
+  async renew(ttl: number = this.#ttlMs, given: LockCallOptions = {}): Promise<void> {
+    const options = checkOptionsOf.renew(given);
     const { signal } = options;
+    const ttlMs = asMilliseconds('ttlMs', ttl, (message) => new ValidationError(message));
     if (!(Number.isFinite(ttlMs) && ttlMs >= 1)) {
       throw new ValidationError(`ttlMs must be a number of milliseconds of at least 1, not ${inspect(ttlMs)}`);
     }
@@ -83,8 +92,8 @@ export class SessionHold implements AsyncDisposable {
     await move;
   }
 
-  async release(options?: CloseOptions): Promise<void> {
-    checkOptionsOf.release(options);
+  async release(given?: CloseOptions): Promise<void> {
+    const options = checkOptionsOf.release(given);
     this.#wasLost ??= this.#controller.signal.aborted;
     this.#end(new DOMException(`${this.#options.what} was released`, 'AbortError'));
     // A change of the lease that is under way ends soon, and may end with another session.
@@ -99,16 +108,16 @@ export class SessionHold implements AsyncDisposable {
   async guardedPut(
     key: string | Uint8Array,
     value: string | Uint8Array,
-    options: GuardedPutOptions = {},
+    given: GuardedPutOptions = {},
   ): Promise<bigint> {
-    checkOptionsOf.guardedPut(options);
+    const options = checkOptionsOf.guardedPut(given);
     const { leaseId, ...callOptions } = options;
     const put = { type: 'put', key: bytesOf(key), value: bytesOf(value), leaseId } as const;
     return (await this.#transactIfHeld([put], callOptions)).revision;
   }
 
-  async guardedTransact(request: TransactionRequest, options: LockCallOptions = {}): Promise<TransactionResult> {
-    checkOptionsOf.guardedTransact(options);
+  async guardedTransact(request: TransactionRequest, given: LockCallOptions = {}): Promise<TransactionResult> {
+    const options = checkOptionsOf.guardedTransact(given);
     const { results } = await this.#transactIfHeld([{ type: 'transaction', ...request }], options);
     const [result] = results;
     assert(result?.type === 'transaction', 'a transaction is answered as one');

@@ -56,8 +56,8 @@ class Attempt implements TransactionBody {
     return withOwnBytes(this.reads.get(name)?.value);
   }
 
-  put(key: string | Uint8Array, value: string | Uint8Array, options: { readonly leaseId?: bigint } = {}): void {
-    checkOptionsOf.put(options);
+  put(key: string | Uint8Array, value: string | Uint8Array, given: { readonly leaseId?: bigint } = {}): void {
+    const options = checkOptionsOf.put(given);
     const bytes = Buffer.from(value as Uint8Array);
     this.writes.set(nameOf(key), { value: bytes, leaseId: options.leaseId });
   }
@@ -110,9 +110,9 @@ class Attempt implements TransactionBody {
 export async function runTransaction<T>(
   backend: CoordinationBackend,
   body: (transaction: TransactionBody) => Promise<T> | T,
-  options: SoftwareTransactionOptions,
+  given: SoftwareTransactionOptions,
 ): Promise<T> {
-  checkOptionsOf.run(options);
+  const options = checkOptionsOf.run(given);
   const { runtime, maxAttempts = Number.POSITIVE_INFINITY } = options;
   using scope = callScope(runtime, 'running a transaction', options);
   const { signal } = scope;

@@ -84,8 +84,8 @@ class BackendServiceRegistry implements ServiceRegistry {
     this.#checks = new HealthChecks({ runtime, config: this.#config, prober });
   }
 
-  async register(registration: ServiceRegistration, options: RegisterOptions = {}): Promise<Registration> {
-    checkOptionsOf.register(options);
+  async register(registration: ServiceRegistration, given: RegisterOptions = {}): Promise<Registration> {
+    const options = checkOptionsOf.register(given);
     const { signal, onConflict = 'takeOver', check = { type: 'tcp' }, ttlMs = this.#config.ttlMs } = options;
     this.#checkOpen();
     checkRegistration(registration);
@@ -114,8 +114,8 @@ class BackendServiceRegistry implements ServiceRegistry {
     return kept;
   }
 
-  async deregister(name: string, instanceId: string, options: RegistryCallOptions = {}): Promise<boolean> {
-    checkOptionsOf.deregister(options);
+  async deregister(name: string, instanceId: string, given: RegistryCallOptions = {}): Promise<boolean> {
+    const options = checkOptionsOf.deregister(given);
     const { signal } = options;
     this.#checkOpen();
     checkNames('deregistering an instance', name, instanceId);
@@ -128,9 +128,9 @@ class BackendServiceRegistry implements ServiceRegistry {
     name: string,
     instanceId: string,
     health: HealthStatus,
-    options: RegistryCallOptions = {},
+    given: RegistryCallOptions = {},
   ): Promise<void> {
-    checkOptionsOf.updateHealth(options);
+    const options = checkOptionsOf.updateHealth(given);
     checkHealth(health);
     await this.#modify(name, instanceId, (info) => ({ ...info, health }), options);
   }
@@ -139,14 +139,14 @@ class BackendServiceRegistry implements ServiceRegistry {
     name: string,
     instanceId: string,
     isDraining: boolean,
-    options: RegistryCallOptions = {},
+    given: RegistryCallOptions = {},
   ): Promise<void> {
-    checkOptionsOf.setDraining(options);
+    const options = checkOptionsOf.setDraining(given);
     await this.#modify(name, instanceId, (info) => ({ ...info, isDraining }), options);
   }
 
-  async discover(name: string, options: DiscoverOptions = {}): Promise<ServiceList> {
-    checkOptionsOf.discover(options);
+  async discover(name: string, given: DiscoverOptions = {}): Promise<ServiceList> {
+    const options = checkOptionsOf.discover(given);
     const { signal, maxAgeMs } = options;
     this.#checkOpen();
     checkNames('discovering a service', name);
@@ -162,8 +162,8 @@ class BackendServiceRegistry implements ServiceRegistry {
     }
   }
 
-  async get(name: string, instanceId: string, options: RegistryCallOptions = {}): Promise<ServiceInfo | undefined> {
-    checkOptionsOf.get(options);
+  async get(name: string, instanceId: string, given: RegistryCallOptions = {}): Promise<ServiceInfo | undefined> {
+    const options = checkOptionsOf.get(given);
     const { signal } = options;
     this.#checkOpen();
     checkNames('reading an instance', name, instanceId);
@@ -172,12 +172,8 @@ class BackendServiceRegistry implements ServiceRegistry {
     return stored?.record?.isLeaving === false ? stored.record.info : undefined;
   }
 
-  async lastHeartbeatOf(
-    name: string,
-    instanceId: string,
-    options: RegistryCallOptions = {},
-  ): Promise<Date | undefined> {
-    checkOptionsOf.lastHeartbeatOf(options);
+  async lastHeartbeatOf(name: string, instanceId: string, given: RegistryCallOptions = {}): Promise<Date | undefined> {
+    const options = checkOptionsOf.lastHeartbeatOf(given);
     const { signal } = options;
     this.#checkOpen();
     checkNames('reading a heartbeat', name, instanceId);
@@ -194,8 +190,8 @@ class BackendServiceRegistry implements ServiceRegistry {
     });
   }
 
-  watch(name: string, options: ServiceWatchOptions = {}): ServiceWatch {
-    checkOptionsOf.watch(options);
+  watch(name: string, given: ServiceWatchOptions = {}): ServiceWatch {
+    const options = checkOptionsOf.watch(given);
     this.#checkOpen();
     checkNames('watching a service', name);
     const { feed, release } = this.#feeds.use(name);
@@ -209,8 +205,8 @@ class BackendServiceRegistry implements ServiceRegistry {
     return watch;
   }
 
-  async names(options: RegistryCallOptions = {}): Promise<readonly string[]> {
-    checkOptionsOf.names(options);
+  async names(given: RegistryCallOptions = {}): Promise<readonly string[]> {
+    const options = checkOptionsOf.names(given);
     const { signal } = options;
     this.#checkOpen();
     return await withCoordinationErrors('listing services', async () => {
@@ -219,8 +215,8 @@ class BackendServiceRegistry implements ServiceRegistry {
     });
   }
 
-  monitor(name: string, options: MonitorOptions): HealthMonitor {
-    checkOptionsOf.monitor(options);
+  monitor(name: string, given: MonitorOptions): HealthMonitor {
+    const options = checkOptionsOf.monitor(given);
     if (typeof options?.check === 'object') checkOptionsOf.check(options.check);
     this.#checkOpen();
     checkNames('monitoring a service', name);
@@ -232,17 +228,17 @@ class BackendServiceRegistry implements ServiceRegistry {
   async getConnection(
     name: string,
     strategy: LoadBalanceStrategy,
-    options: ConnectionOptions = {},
+    given: ConnectionOptions = {},
   ): Promise<ServiceChannel> {
-    checkOptionsOf.getConnection(options);
+    const options = checkOptionsOf.getConnection(given);
     this.#checkOpen();
     checkNames('connecting to a service', name);
     this.#channels ??= this.#openChannels();
     return (await this.#channels).open(name, strategy, options);
   }
 
-  async close(options?: CloseOptions): Promise<void> {
-    checkOptionsOf.close(options);
+  async close(given?: CloseOptions): Promise<void> {
+    const options = checkOptionsOf.close(given);
     await this.#singleClose.run(options, (closing) => this.#close(closing));
   }
 

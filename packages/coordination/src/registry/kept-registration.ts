@@ -116,8 +116,8 @@ export class KeptRegistration implements Registration {
     this.#loop = this.#keep();
   }
 
-  async updateHealth(health: HealthStatus, options: RegistrationCallOptions = {}): Promise<void> {
-    checkOptionsOf.updateHealth(options);
+  async updateHealth(health: HealthStatus, given: RegistrationCallOptions = {}): Promise<void> {
+    const options = checkOptionsOf.updateHealth(given);
     checkHealth(health);
     await this.#modify('changing health', (info) => ({ ...info, health }), options);
   }
@@ -128,19 +128,19 @@ export class KeptRegistration implements Registration {
     await this.#modify('reporting health', change, options);
   }
 
-  async setDraining(isDraining: boolean, options: RegistrationCallOptions = {}): Promise<void> {
-    checkOptionsOf.setDraining(options);
+  async setDraining(isDraining: boolean, given: RegistrationCallOptions = {}): Promise<void> {
+    const options = checkOptionsOf.setDraining(given);
     await this.#modify('draining an instance', (info) => ({ ...info, isDraining }), options);
   }
 
-  async setMetadata(metadata: Readonly<Record<string, string>>, options: RegistrationCallOptions = {}): Promise<void> {
-    checkOptionsOf.setMetadata(options);
+  async setMetadata(metadata: Readonly<Record<string, string>>, given: RegistrationCallOptions = {}): Promise<void> {
+    const options = checkOptionsOf.setMetadata(given);
     checkMetadata(metadata);
     await this.#modify('changing metadata', (info) => ({ ...info, metadata: { ...metadata } }), options);
   }
 
-  async close(options?: CloseOptions): Promise<void> {
-    checkOptionsOf.close(options);
+  async close(given?: CloseOptions): Promise<void> {
+    const options = checkOptionsOf.close(given);
     const { backend, runtime } = this.#options;
     const closing = Closing.of(runtime, options);
     this.#marked ??= this.#markLeaving();

@@ -43,10 +43,10 @@ export const checkOptionsOf = {
     isTls: true,
   }),
   monitor: optionCheck<MonitorOptions>('services.monitor', { check: true, report: true }),
-  getConnection(options: ConnectionOptions): void {
+  getConnection(options: ConnectionOptions): ConnectionOptions {
     checkConnection(options);
     checkQuery(options.query);
-    checkOutliers(options.outliers);
+    return { ...options, outliers: checkOutliers(options.outliers) };
   },
 };
 

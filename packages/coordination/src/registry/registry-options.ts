@@ -1,3 +1,4 @@
+import type { Milliseconds } from '@flotilla/runtime';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
 import type { ServiceQuery } from './service-info.ts';
 
@@ -10,7 +11,7 @@ export interface RegistryCallOptions {
 /** The instances to list, and how old the list may be. */
 export interface DiscoverOptions extends ServiceQuery, RegistryCallOptions {
   /** Allows an answer from memory if the backend confirmed the list at most this long ago; unless given, the backend is asked. */
-  readonly maxAgeMs?: number | undefined;
+  readonly maxAgeMs?: Milliseconds | undefined;
 }
 
 /** The target of a watch. */
@@ -21,8 +22,8 @@ export interface OutlierRules {
   /** Calls in a row that have to fail. */
   readonly consecutiveFailures: number;
   /** The first ejection lasts so long; each further one of the same instance that much longer, up to the longest. */
-  readonly baseEjectionMs: number;
-  readonly maxEjectionMs: number;
+  readonly baseEjectionMs: Milliseconds;
+  readonly maxEjectionMs: Milliseconds;
   /** The largest share of the instances that may be ejected at once. */
   readonly maxEjectedShare: number;
 }

@@ -1,4 +1,4 @@
-import type { CloseOptions } from '@flotilla/runtime';
+import type { CloseOptions, Milliseconds } from '@flotilla/runtime';
 import type { LoadBalanceStrategy } from './balancer/balancing-strategy.ts';
 import type { ServiceChannel } from './balancer/service-channel.ts';
 import type { HealthCheck } from './health-check.ts';
@@ -21,7 +21,7 @@ export interface RegisterOptions extends RegistryCallOptions {
   /** How the registry checks its health, where checks are enabled: by a connection unless given; `none` for not at all. */
   readonly check?: HealthCheck | 'none' | undefined;
   /** The longest that the instance stays listed after its process has died, at least 1; the ttl of the registry unless given. */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: Milliseconds | undefined;
 }
 
 /** How a service's instances are checked. */

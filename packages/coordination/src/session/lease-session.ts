@@ -94,8 +94,8 @@ export class LeaseSession implements Session {
     await unlessCancelled(renewed, signal, 'renewing a session');
   }
 
-  async close(options?: CloseOptions): Promise<void> {
-    checkCloseOptions(options);
+  async close(given?: CloseOptions): Promise<void> {
+    const options = checkCloseOptions(given);
     const { waits } = sessionsOf(this.#backend, this.#runtime);
     this.#closing ??= this.#shutDown();
     const reason = await waits.wait(this.#closing, Closing.of(this.#runtime, options));

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { type Clock, type Deadline, firstAborted, type Runtime } from '@flotilla/runtime';
+import { type Clock, type Deadline, firstAborted, type Milliseconds, type Runtime } from '@flotilla/runtime';
 import type { CallOptions, CoordinationBackend, LeaseGrant, LeaseRequest } from '../backend/coordination-backend.ts';
 import { callsWithin } from '../call-scope.ts';
 import { throwIfCancelled } from '../cancellation.ts';
@@ -19,14 +19,14 @@ import type { Session } from './session.ts';
 /** The dependencies of a session. */
 export interface SessionOptions {
   /** How long the lease lasts unrenewed, at least 1; the server may grant more. It ends earlier if its process is known to be dead. */
-  readonly ttlMs: number;
+  readonly ttlMs: Milliseconds;
   /** From one renewal to the next: above 0 and less than what is trusted of the ttl; a third of it unless given. */
-  readonly renewIntervalMs?: number | undefined;
+  readonly renewIntervalMs?: Milliseconds | undefined;
   readonly runtime: Runtime;
   /** Aborts the opening; has no effect on a session that is open. */
   readonly signal?: AbortSignal | undefined;
   /** The longest that the opening may take; the backend's own unless given. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Milliseconds | undefined;
   /** What the lease holds, for messages: `the lock "a"`. */
   readonly what?: string | undefined;
 }
@@ -64,8 +64,8 @@ function marginOf(ttlMs: number): number {
  * @throws {ValidationError} for a ttl or an interval that cannot be.
  * @throws {CoordinationError} when no lease was granted; one whose grant has an unknown outcome runs out by itself.
  */
-export async function openSession(backend: CoordinationBackend, options: SessionOptions): Promise<Session> {
-  checkOptions(options);
+export async function openSession(backend: CoordinationBackend, given: SessionOptions): Promise<Session> {
+  const options = checkOptions(given);
   return await openSessionBy(backend, backend, options);
 }
 

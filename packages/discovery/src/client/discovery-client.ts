@@ -30,6 +30,7 @@ import {
   type Closing,
   closeOptionCheck,
   createSystemRuntime,
+  type Milliseconds,
   type Random,
   type Runtime,
   SingleClose,
@@ -57,7 +58,7 @@ export interface DiscoveryClientOptions {
   /** The name by which this process polls; random unless given. */
   readonly hostname?: string | undefined;
   /** The interval between renewals; 30 s unless given. */
-  readonly renewMs?: number | undefined;
+  readonly renewMs?: Milliseconds | undefined;
   readonly runtime?: Runtime | undefined;
   readonly network?: PeerNetwork | undefined;
 }
@@ -138,8 +139,8 @@ class HttpDiscoveryClient implements DiscoveryClient {
   readonly #singleClose: SingleClose;
   readonly #closed = new AbortController();
 
-  constructor(options: DiscoveryClientOptions) {
-    checkOptionsOf.client(options);
+  constructor(given: DiscoveryClientOptions) {
+    const options = checkOptionsOf.client(given);
     const { env = 'dev', zone = 'zone01', region = '', renewMs = standardDurations.renewMs } = options;
     if (options.nodes.length === 0) throw new ValidationError('nodes: name at least one node of the registry');
     this.#options = { env, zone, region, renewMs };
@@ -158,9 +159,9 @@ class HttpDiscoveryClient implements DiscoveryClient {
     );
   }
 
-  async register(registration: AppRegistration, options: RegistryCallOptions = {}): Promise<KeptAppInstance> {
+  async register(registration: AppRegistration, given: RegistryCallOptions = {}): Promise<KeptAppInstance> {
     checkOptionsOf.registration(registration);
-    checkOptionsOf.register(options);
+    const options = checkOptionsOf.register(given);
     this.#checkOpen();
     const { name, instanceId, address, addrs = [`grpc://${address}`], version = '', metadata = {} } = registration;
     const { env, zone, region, renewMs } = this.#options;
@@ -199,8 +200,8 @@ class HttpDiscoveryClient implements DiscoveryClient {
     return kept;
   }
 
-  async discover(name: string, options: DiscoverOptions = {}): Promise<ServiceList> {
-    checkOptionsOf.discover(options);
+  async discover(name: string, given: DiscoverOptions = {}): Promise<ServiceList> {
+    const options = checkOptionsOf.discover(given);
     this.#checkOpen();
     const { feed, release } = this.#feeds.use(name);
     try {
@@ -211,8 +212,8 @@ class HttpDiscoveryClient implements DiscoveryClient {
     }
   }
 
-  watch(name: string, options: ServiceWatchOptions = {}): ServiceWatch {
-    checkOptionsOf.watch(options);
+  watch(name: string, given: ServiceWatchOptions = {}): ServiceWatch {
+    const options = checkOptionsOf.watch(given);
     this.#checkOpen();
     const { feed, release } = this.#feeds.use(name);
     let watch: FeedWatch | undefined;
@@ -225,8 +226,8 @@ class HttpDiscoveryClient implements DiscoveryClient {
     return watch;
   }
 
-  async choose(name: string, options: RegistryCallOptions = {}): Promise<DiscoveredInstance | undefined> {
-    checkOptionsOf.choose(options);
+  async choose(name: string, given: RegistryCallOptions = {}): Promise<DiscoveredInstance | undefined> {
+    const options = checkOptionsOf.choose(given);
     this.#checkOpen();
     const chooser = this.#choosers.getOrInsertComputed(name, () => ({
       ...this.#feeds.use(name),
@@ -241,17 +242,17 @@ class HttpDiscoveryClient implements DiscoveryClient {
   async getConnection(
     name: string,
     strategy: LoadBalanceStrategy,
-    options: ConnectionOptions = {},
+    given: ConnectionOptions = {},
   ): Promise<ServiceChannel> {
-    checkOptionsOf.getConnection(options);
+    const options = checkOptionsOf.getConnection(given);
     this.#checkOpen();
     // Weights know the zones already; all other strategies prefer the own one.
     const zone = options.zone ?? (strategy === LoadBalanceStrategy.Weighted ? undefined : this.#options.zone);
     return this.#channels.open(name, strategy, { ...options, zone });
   }
 
-  async close(options?: CloseOptions): Promise<void> {
-    checkOptionsOf.close(options);
+  async close(given?: CloseOptions): Promise<void> {
+    const options = checkOptionsOf.close(given);
     await this.#singleClose.run(options, (closing) => this.#end(closing));
   }
 

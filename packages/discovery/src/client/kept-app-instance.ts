@@ -80,8 +80,8 @@ export class KeptAppInstance implements KeptInstance {
     void this.#keep();
   }
 
-  async close(options?: CloseOptions): Promise<void> {
-    checkCloseOptions(options);
+  async close(given?: CloseOptions): Promise<void> {
+    const options = checkCloseOptions(given);
     const { closeWaits, instance, runtime } = this.#options;
     if (this.#closed === undefined) {
       this.#closed = this.#cancel();
