@@ -48,6 +48,29 @@ describe.each([databases[0], databases[2]] as typeof databases)('%s', (_name, ma
     expect(spans.map((span) => span.spanContext().traceId)).toEqual(new Array(5).fill(traceId));
   });
 
+  test('a repeated query tells that its rows came from the column cache, also with structured values and by an index', async () => {
+    const db = await make();
+    const items = db.collection<{ n: number; at: Date }>('cached', { values: 'structured' });
+    await items.createIndex('n', { on: 'n' });
+    await items.batch(
+      Array.from({ length: 1_400 }, (_, n) => ({ type: 'put', key: `k${n}`, value: { n, at: new Date(n) } })),
+    );
+    const traces = recordTraces();
+    const cachedBy = async (query: () => Promise<number>) => {
+      let count = 0;
+      await traces.request(async () => {
+        count = await query();
+      });
+      return [count, named(traces.take(), 'count cached').attributes['flotilla.cached_rows']];
+    };
+    expect(await cachedBy(() => items.count({ where: { at: gte(new Date(100)) } }))).toEqual([1_300, 0]);
+    expect(await cachedBy(() => items.by('n').count())).toEqual([1_400, 0]);
+    await items.put('new', { n: 2_000, at: new Date(2_000) });
+    expect(await cachedBy(() => items.count({ where: { at: gte(new Date(250)) } }))).toEqual([1_151, 1_401]);
+    // The first page of an index comes with the snapshot's timestamp.
+    expect(await cachedBy(() => items.by('n').count())).toEqual([1_401, 1_401 - 1_024]);
+  });
+
   test('a read for update counts the entries that it finds as examined', async () => {
     const db = await make();
     const items = db.collection<number>('locked');

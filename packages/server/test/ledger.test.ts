@@ -53,6 +53,15 @@ test('every call that the admission controller counts has a kind', () => {
   expect(counted.filter((path) => !callKinds.has(path))).toEqual([]);
 });
 
+test('a query counts the rows that it has examined, and those from the column cache', () => {
+  const { ledger, tallies } = open();
+  const answer = { packedPairs: Buffer.alloc(0), totals: Buffer.alloc(9), examined: 500, cached: 400 };
+  ledger.book(billing, kindOf(Transactions.kvPass), { keys: [], startKey: entry('orders', '') }, answer, 0);
+  const tally = { reads: 1, bytesOut: 9, examinedRows: 500, cachedRows: 400 };
+  expect(tallies()).toMatchObject({ orders: tally });
+  expect(ledger.report(10).clients).toMatchObject([{ tally }]);
+});
+
 test('a commit counts once in each space that it writes and once for its client, and a batch counts each of its reads', () => {
   const { ledger } = open();
   const row = Buffer.concat([indexRowsPrefix('orders'), Buffer.from([0, 0, 0, 0, 0, 0, 0, 7, 1])]);

@@ -36,6 +36,7 @@ for (let at = 0; at < 20; at += 1) {
 }
 await orders.put('1', { customer: 'ada' });
 await orders.by('byCustomer').count();
+await orders.count({ where: { customer: 'ada' } });
 await db.queue('mails').add(1);
 
 afterAll(async () => {
@@ -65,6 +66,8 @@ test('names collections, indexes, queues, raw keys, the client and the busiest k
   expect(await bench.run('top')).toBe(0);
   expect(bench.terminal.output).toMatch(/^orders \(index byCustomer\) +\d+% /m);
   expect(bench.terminal.output).toMatch(/^\["acme", 7\] +clicks +0 +~\d/m);
+  expect(bench.terminal.output).toMatch(/^COLLECTION .* ROWS\/S +CACHED$/m);
+  expect(bench.terminal.output).toMatch(/^orders {2}.* 0%$/m);
   expect(bench.terminal.output).not.toContain('\u001b');
   expect(await bench.run('top', '--seconds', String(mostLoadSeconds))).toBe(0);
   expect(await bench.run('top', '--seconds', String(mostLoadSeconds + 1))).toBe(64);

@@ -15,6 +15,7 @@ const untested = 0;
 const passes = 1;
 const fails = 2;
 
+/** Makes the filter of a condition, and has the query use the columns that the filter needs. */
 export function columnFilterOf(condition: Condition, use: UseColumn): ColumnFilter {
   switch (condition.op) {
     case 'all': {

@@ -8,6 +8,7 @@ import type { UseColumn } from './column-filter.ts';
 /** Adds the rows of some slots, which have met the condition and have no unusual cell. It throws as `Totals.add` does. */
 export type ColumnAdder = (chunk: Chunk, slots: Uint16Array) => void;
 
+/** Makes the adder for some totals, and has the query use the columns that the adder needs. */
 export function columnAdderOf(totals: Totals, use: UseColumn): ColumnAdder {
   const { best, maxes, mins, spec } = totals;
   const useField = (path: string) => use({ type: 'field', path });

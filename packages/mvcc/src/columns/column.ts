@@ -14,10 +14,13 @@ export interface Column {
   hasUnusual: boolean;
 }
 
+/** The cell is the number in `numbers`. */
 export const numberCode = 0;
+/** The cell is a Date of the milliseconds in `numbers`. */
 export const dateCode = 1;
 /** The cell is too large, or of a kind that columns do not hold. A query that needs the cell reads its row. */
 export const unusualCode = 2;
+/** From here on, a code is a position in `values`. */
 export const firstValueCode = 3;
 
 /** Stands for a cell that a column cannot hold. */
@@ -27,6 +30,7 @@ const maxCellBytes = 2_048;
 /** A changed row looks for its value only in a dictionary up to this size. A larger one has few repetitions anyway. */
 const maxSearchedValues = 512;
 
+/** A column with room for so many cells, none of which is set. */
 export function emptyColumn(slots: number): Column {
   const values = Array.from<unknown>({ length: firstValueCode });
   return { codes: new Uint16Array(slots), numbers: undefined, values, valueBytes: 0, hasUnusual: false };
@@ -50,6 +54,7 @@ export function cellAt({ codes, numbers, values }: Column, slot: number): unknow
   return code === numberCode ? number : new Date(number);
 }
 
+/** Gives a column room for exactly so many cells. */
 export function resizeColumn(column: Column, slots: number): void {
   column.codes = resized(column.codes, new Uint16Array(slots));
   column.numbers &&= resized(column.numbers, new Float64Array(slots));
@@ -61,6 +66,7 @@ export function resized<Cells extends Uint16Array | Uint32Array | Float64Array>(
   return into;
 }
 
+/** About the memory that a column takes. */
 export function bytesOfColumn({ codes, numbers, valueBytes }: Column): number {
   return 512 + codes.byteLength + (numbers?.byteLength ?? 0) + valueBytes;
 }

@@ -7,7 +7,6 @@ import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isEntryKey, keyText, reservedStart } from '@flotilla/region';
 import { firstWhere, nextTurn } from '@flotilla/runtime';
 import { maxTimestamp, type PushdownSelection } from '@flotilla/txn-format';
-import { foldKey } from '../columns/changed-rows.ts';
 import { Chunk } from '../columns/chunk.ts';
 import { edgeBehind, keyOfName, type NameRange } from '../columns/chunk-rows.ts';
 import { ColumnQuery } from '../columns/column-query.ts';
@@ -20,6 +19,7 @@ import type { RegionView } from '../region-storage.ts';
 import { distinctKeys } from '../request-scope.ts';
 import { readFarBack, readKey, snapshotRefusal } from '../steps/read.ts';
 import { isExpiredBy, type Scanned, type ViewScan } from '../view-scan.ts';
+import { foldKey } from './changed-rows.ts';
 import {
   type EncodedOrder,
   type RangeWork,

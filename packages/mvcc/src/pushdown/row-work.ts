@@ -8,12 +8,12 @@ import {
   RowWorkError,
   Totals,
 } from '@flotilla/txn-format';
-import { type LoadResults, loadChunks } from '../columns/chunk-load.ts';
 import type { ColumnSource } from '../columns/column-source.ts';
 import { maxKeyErrors } from '../key-error.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { resumeKeyOf, type ScanHelp, scanRegion } from '../steps/scan.ts';
 import type { Scanned } from '../view-scan.ts';
+import { type LoadResults, loadChunks } from './chunk-load.ts';
 import { middleKeyOf } from './middle-key.ts';
 
 /** The fields of a request that say what is to be done with its pairs. */

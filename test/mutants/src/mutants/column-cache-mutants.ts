@@ -2,7 +2,7 @@ import type { Mutant } from '../mutant.ts';
 
 const profile = 'scenes';
 const chunk = 'mvcc/columns/chunk';
-const changedRows = 'mvcc/columns/changed-rows';
+const changedRows = 'mvcc/pushdown/changed-rows';
 const regionColumns = 'mvcc/columns/region-columns';
 
 /** Bugs of the column cache. */
@@ -59,7 +59,7 @@ export const columnCacheMutants: readonly Mutant[] = [
     id: 'load-misses-later-commits',
     description: "a new chunk does not hear of the commits between its query's snapshot and the reading of its rows",
     profile,
-    edits: [{ module: 'mvcc/columns/chunk-load', find: '|| newestCommit > version', replace: '' }],
+    edits: [{ module: 'mvcc/pushdown/chunk-load', find: '|| newestCommit > version', replace: '' }],
   },
   {
     id: 'chunks-outlast-term',

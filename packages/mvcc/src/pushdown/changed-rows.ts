@@ -1,10 +1,11 @@
 // Brings a chunk up to date with the keys that were written since it was made.
+
+import type { Chunk } from '../columns/chunk.ts';
+import { keyOfName } from '../columns/chunk-rows.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import type { Write } from '../records/write-record.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
-import type { Chunk } from './chunk.ts';
-import { keyOfName } from './chunk-rows.ts';
 
 const noBytes = new Uint8Array(0);
 

@@ -1,11 +1,11 @@
 // Reads a range into chunks, on whichever thread. It is the walk of any scan, with its locks, expiries and limits.
 import type { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
+import { ChunkBuilder, type ChunkRows, edgeBehind } from '../columns/chunk-rows.ts';
+import type { ColumnSource } from '../columns/column-source.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { resumeKeyOf, type ScanHelp, type Selection, scanRegion } from '../steps/scan.ts';
 import type { Scanned } from '../view-scan.ts';
-import { ChunkBuilder, type ChunkRows, edgeBehind } from './chunk-rows.ts';
-import type { ColumnSource } from './column-source.ts';
 
 /** What a load answers beside the locks in its way, which are the only `pairs` of its response. */
 export interface LoadResults {
