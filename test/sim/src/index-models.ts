@@ -1,4 +1,4 @@
-import type { IndexOptions } from '@flotilla/transaction';
+import { type IndexOptions, path } from '@flotilla/transaction';
 
 /** A value with fields that indexes use. */
 export interface User {
@@ -6,6 +6,7 @@ export interface User {
   readonly team?: number;
   readonly aliases?: readonly string[];
   readonly isGone?: boolean;
+  readonly 'seen.at'?: string | null;
 }
 
 /** An index, and what it has to hold. */
@@ -53,12 +54,20 @@ const work: IndexModel = {
   lookupOf: (_, equals) => ({ equals, rowPrefix: `${5 - equals} ` }),
 };
 
+/** Its later field has a dot in its name, and may be null, missing, or a time with an offset, which its first writer notes in the catalog. */
+const seen: IndexModel = {
+  name: 'seen',
+  options: { on: ['team', path('seen.at')] },
+  rowsOf: (user) => padded(user.team).map((first) => `${first} ${user['seen.at'] ?? ''}`),
+  lookupOf: team.lookupOf,
+};
+
 /** A unique index and another, both without options. */
 export const plainIndexes: readonly IndexModel[] = [email, team];
 
 /** The indexes of a seed: a unique one and another. More would make the races of each one rare. */
 export function indexModelsOf(seed: number): readonly IndexModel[] {
-  return [plainIndexes, [alias, work], [alias, team]][seed % 3] as readonly IndexModel[];
+  return [plainIndexes, [alias, work], [alias, seed % 2 === 0 ? team : seen]][seed % 3] as readonly IndexModel[];
 }
 
 /** A user whose other fields follow from these. Another team keeps one alias but for its case, replaces one, and may delete the user softly. */
@@ -66,5 +75,11 @@ export function userOf(email: number | undefined, team: number): User {
   if (email === undefined) return { team };
   // The alias that is looked up is not the first, so that an index of first elements alone misses it.
   const aliases = [`b${email}/${team}`, `${team === 1 ? 'A' : 'a'}${email}`, `B${email}/${team}`];
-  return email % 4 === team ? { email, team, aliases, isGone: true } : { email, team, aliases };
+  const user = {
+    email,
+    team,
+    aliases,
+    'seen.at': [null, '2026-05-01T12:00Z', '2026-05-01T09:00-05:00'][email % 3] as string | null,
+  };
+  return email % 4 === team ? { ...user, isGone: true } : user;
 }
