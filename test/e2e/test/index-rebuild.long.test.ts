@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { TestCluster } from '@flotilla/test-harness';
+import { TestCluster, type TestNode } from '@flotilla/test-harness';
 import * as present from '@flotilla/transaction';
 import * as flotilla from 'flotilla';
 import { expect, type TestContext, test, vi } from 'vitest';
@@ -37,7 +37,7 @@ async function mixedClients(context: TestContext) {
     await newer.client.collect(600_000);
     for (let round = 0; round < 40; round += 1) await Promise.all([meanwhile(), newer.runtime.timers.sleep(100)]);
   };
-  return { newer: newer.tasks, older: older.tasks, rebuild, run };
+  return { cluster, newer: newer.tasks, older: older.tasks, rebuild, run };
 }
 
 test('an index of 0.8 is rebuilt while clients of both releases write and look up', async (context) => {
@@ -86,6 +86,30 @@ test('an index of 0.8 is rebuilt while clients of both releases write and look u
     await older.put('v', { owner: 'ada', due: 6, title: 'v' });
     for (const name of ['byOwner', 'title', 'due']) expect(await newer.checkIndex(name)).toMatchObject({ faults: [] });
   });
+});
+
+test('a node that starts begins a rebuild, and goes on with it after crashes', async (context) => {
+  const { cluster, newer, older, run } = await mixedClients(context);
+  const keys = Array.from({ length: 300 }, (_, at) => `${at % 2 === 0 ? 'a' : 'z'}${at}`);
+  await run(async () => {
+    await older.batch(keys.map((key, at) => ({ type: 'put', key, value: { owner: at % 3, due: at % 5 || null } })));
+    for (const name of ['first', 'second']) await older.createIndex(name, byOwner);
+  });
+  const [node] = cluster.nodes as [TestNode];
+  let crashes = 0;
+  for (; (await run(() => newer.indexes())).some((index) => 'needsRebuild' in index); crashes += 1) {
+    expect(crashes).toBeLessThan(100);
+    cluster.crash(node);
+    await run(() => cluster.restart(node));
+    await run(() => newer.put('a0', { owner: 0, due: crashes }));
+    // Each run lasts a little longer, so that the crashes meet different steps.
+    const untilMs = cluster.world.nowMs + 900 + 40 * crashes;
+    await cluster.until('the next crash is due', () => cluster.world.nowMs >= untilMs);
+    expect(await run(() => newer.by('second').count(0))).toBe(100);
+  }
+  expect(crashes).toBeGreaterThan(1);
+  for (const name of ['first', 'second'])
+    expect(await run(() => newer.checkIndex(name))).toMatchObject({ indexed: 300, faults: [] });
 });
 
 test('a unique index that holds 5 and 5n keeps both entries, and is rebuilt once one has changed', async (context) => {
