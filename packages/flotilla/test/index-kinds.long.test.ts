@@ -85,7 +85,7 @@ test('a soft delete frees a unique field that ignores case', async () => {
   );
 });
 
-test('null is a field only with nulls', async () => {
+test('null is a first field only with nulls', async () => {
   const issues = issuesIn('work');
   await issues.createIndex('work', {
     on: [
@@ -102,13 +102,14 @@ test('null is a field only with nulls', async () => {
   const work = issues.by('work');
   expect([await keysOf(work.scan()), await keysOf(work.scan(null))]).toEqual(['c b a', 'c b']);
   expect((await work.getEntry([null, 1]))?.key).toBe('b');
-  await expect(work.count(['ada', null])).rejects.toMatchObject(refusal('only a field with nulls: true holds null'));
+  await issues.createIndex('plain', { on: 'priority' });
+  await expect(issues.by('plain').count(null)).rejects.toMatchObject(refusal('only a field with nulls: true'));
 });
 
 test.each<[IndexOptions, string | undefined]>([
   [{ on: 'tags' }, "{ path: 'tags', each: true }"],
   [{ on: ['state', 'lines.sku'], unique: true }, "{ path: 'lines.sku', each: true }"],
-  [{ on: 'state', where: { tags: 'rush' } }, "in the field 'tags', because where compares the whole field"],
+  [{ on: 'state', where: { tags: 'rush' } }, undefined],
   [{ on: { path: 'lines', each: true } }, "the elements of the field 'lines' that are objects"],
   [{ on: 'tags.0' }, undefined],
   [{ on: { path: 'lines.sku', each: true } }, undefined],

@@ -37,12 +37,20 @@ function rankOf(field: Field, { descending, ignoreCase }: Kind): number {
 }
 
 /** The rows of a value, each as the ranks of its fields. */
-function modelRows(value: Value, kinds: readonly Kind[]): string[] {
+function modelRows(value: Value, kinds: readonly Kind[], unique: boolean): string[] {
   let rows = [''];
-  for (const kind of kinds) {
+  for (const [at, kind] of kinds.entries()) {
+    const holdsAll = at > 0 && !unique;
     const found = value[kind.path] ?? null;
     const elements = !Array.isArray(found) ? [found] : found.length === 0 ? [null] : found;
-    const ranks = new Set(elements.filter((one) => one !== null || kind.nulls).map((one) => rankOf(one, kind)));
+    const ranks = new Set(
+      elements.filter((one) => one !== null || kind.nulls || holdsAll).map((one) => rankOf(one, kind)),
+    );
+    // Without `nulls` an empty array has no order, and comes last.
+    if (holdsAll && !kind.nulls && Array.isArray(found) && found.length === 0) {
+      ranks.clear();
+      ranks.add(kind.descending ? 10 : 99);
+    }
     rows = rows.flatMap((row) => [...ranks].map((rank) => `${row}${rank},`));
   }
   return rows;
@@ -74,14 +82,12 @@ test('every combination of kinds follows a model, with own writes and after thei
   let run = 0;
   const property = fc.property(cases, async ({ eachAt, fields, isJson, isPartial, rounds, unique }) => {
     const kinds = fields.map((field, at) => ({ ...field, each: at === eachAt }));
-    // A plain index takes half of a surrogate pair for U+FFFD in its order.
-    fc.pre(isPartial || kinds.some((kind) => Object.values(kind).includes(true)));
     const values = db.collection(`model ${run++}`, { values: isJson ? 'json' : 'structured' });
     const options = { on: kinds, unique, where: isPartial ? { live: null } : undefined };
     const rowsIn = (entries: ReadonlyMap<string, Value>) =>
       [...entries]
         .filter(([, { live }]) => !isPartial || live === undefined)
-        .flatMap(([key, value]) => modelRows(value, kinds).map((row) => row + key))
+        .flatMap(([key, value]) => modelRows(value, kinds, unique).map((row) => row + key))
         .sort();
     const [first] = kinds as [Kind];
     await values.createIndex('kept', options);

@@ -48,7 +48,7 @@ test('looks up by fields, in the order of tuples, and leaves out values that lac
     [{ start: ['red', 10], end: 'redwood' }, ['ada', 'cy']],
     [{ after: ['red', 10] }, ['dan']],
     [{ after: ['red', 10, 'ada'] }, ['cy', 'dan']],
-    [{ end: ['red', 10, 'cy'], reverse: true }, ['ada', 'bob']],
+    [{ end: ['red', 10, 'cy'], reverse: true }, ['ada', 'bob', 'eve']],
   ] as const) {
     expect(await keysOf(byTeam.scan(range)), JSON.stringify(range)).toEqual(keys);
   }

@@ -105,7 +105,7 @@ test('a bound that cannot work is refused', async () => {
       refusal(`${name} does not begin with`),
     );
   }
-  await expect(index.count({ equals: 'red', gte: at, lt: 5 })).rejects.toMatchObject(refusal('lt: expected a Date'));
+  await expect(index.count({ equals: 'red', gte: at, lt: 5 })).rejects.toMatchObject(refusal('lt: expected a time'));
   await expect(index.count({ equals: ['red', at], lt: 5 })).rejects.toMatchObject(refusal('none follows'));
   await expect(index.count({ prefix: 'r', lt: 's' })).rejects.toMatchObject(refusal('cannot be combined'));
   const json = db.collection<{ at: string }>('json');
