@@ -110,7 +110,8 @@ test('a bound that cannot work is refused', async () => {
   await expect(index.count({ prefix: 'r', lt: 's' })).rejects.toMatchObject(refusal('cannot be combined'));
   const json = db.collection<{ at: string }>('json');
   await json.createIndex('at', { on: 'at' });
-  await expect(json.by('at').count({ gte: at })).rejects.toMatchObject(refusal('are JSON'));
+  await json.put('a', { at: at.toISOString() });
+  expect(await json.by('at').count({ gte: at })).toBe(1);
   for (const name of ['equals', 'start', 'after', 'end']) {
     await expect(json.by('at').count({ [name]: at })).rejects.toMatchObject(refusal('the values are JSON'));
   }

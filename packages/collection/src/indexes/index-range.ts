@@ -156,7 +156,8 @@ export async function rowRange<Key>(
       skippedEnd = spanOfParts(keyOf('after', parts.slice(0, -1), false)).end;
   }
   if (end !== undefined) span = overlapOf(span, { ...span, end: await boundOf('end', end) });
-  for (const field of places) {
+  // A range that begins with null on purpose is not open there.
+  for (const field of range.gte === null || partsIn(start).at(-1) === null ? [] : places) {
     const parts = range[field] === undefined ? [] : partsIn(range[field]);
     // A bound that names one row goes on behind an earlier read, and so with rows of every kind.
     const goesOn = call !== 'clear' && field === (isReverse ? 'end' : 'after') && unique && parts.length === on.length;
