@@ -6,7 +6,7 @@ export interface User {
   readonly team?: number;
   readonly aliases?: readonly string[];
   readonly isGone?: boolean;
-  readonly 'seen.at'?: string | null;
+  readonly seen?: { readonly 'example.org': string | null };
 }
 
 /** An index, and what it has to hold. */
@@ -57,8 +57,8 @@ const work: IndexModel = {
 /** Its later field has a dot in its name, and may be null, missing, or a time with an offset, which its first writer notes in the catalog. */
 const seen: IndexModel = {
   name: 'seen',
-  options: { on: ['team', path('seen.at')] },
-  rowsOf: (user) => padded(user.team).map((first) => `${first} ${user['seen.at'] ?? ''}`),
+  options: { on: ['team', path('seen', 'example.org')] },
+  rowsOf: (user) => padded(user.team).map((first) => `${first} ${user.seen?.['example.org'] ?? ''}`),
   lookupOf: team.lookupOf,
 };
 
@@ -79,7 +79,7 @@ export function userOf(email: number | undefined, team: number): User {
     email,
     team,
     aliases,
-    'seen.at': [null, '2026-05-01T12:00Z', '2026-05-01T09:00-05:00'][email % 3] as string | null,
+    seen: { 'example.org': [null, '2026-05-01T12:00Z', '2026-05-01T09:00-05:00'][email % 3] as string | null },
   };
   return email % 4 === team ? { ...user, isGone: true } : user;
 }

@@ -5,7 +5,7 @@ import { type Caller, itemAt } from './caller.ts';
 import type { Run } from './history.ts';
 import type { Item, Place } from './query.ts';
 
-const optionalFields = ['email', 'team', 'aliases', 'isGone', 'padding'] as const;
+const optionalFields = ['email', 'team', 'aliases', 'isGone', 'seen', 'padding'] as const;
 
 /** Replaces an item, by a call of its own. */
 export function patchItem(caller: Caller, key: string, ttlMs: number | undefined): Promise<unknown> {
