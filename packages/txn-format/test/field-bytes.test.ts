@@ -29,7 +29,7 @@ const ofOneKind: fc.Arbitrary<Comparable | null>[] = [
 ];
 const pairs = fc.oneof(...[...ofOneKind, fc.oneof(...ofOneKind)].map((field) => fc.tuple(field, field)));
 
-test('the bytes of fields sort as the fields compare, whatever follows them, and give the fields back', () => {
+test('the bytes of fields sort as the fields compare, whatever follows them, and give the fields back', async () => {
   const property = fc.property(pairs, fc.boolean(), ([left, right], descending) => {
     const bytesOf = (field: Comparable | null, next = '') =>
       Buffer.from(fieldText(field, { ...plainField, descending }) + next, 'latin1');
@@ -42,5 +42,5 @@ test('the bytes of fields sort as the fields compare, whatever follows them, and
     const decoded = decodeField(bytesOf(left, '\0'), 0);
     expect([compareValues(decoded?.field, left), decoded?.end]).toEqual([0, bytesOf(left).length]);
   });
-  fc.assert(property, { numRuns: 1_500 });
+  await fc.assert(property, { numRuns: 1_500 });
 });

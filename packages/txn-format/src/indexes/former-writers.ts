@@ -1,5 +1,6 @@
 // A client of release 0.8 works rows out by the rules of rows 2 and 3. For most entries those give the same bytes as rows 4, so such a client
 // may go on writing. A leader checks each of its writes, and knows the other clients by `currentWriterFlag`.
+import { types } from 'node:util';
 import { compareKeys } from '@flotilla/region';
 import { kindOf } from '../values/kind.ts';
 import { needsCurrentRows } from './index-catalog.ts';
@@ -45,7 +46,7 @@ function holdsTemporal(value: unknown): boolean {
     const part = open.pop();
     if (typeof part !== 'object' || part === null || kindOf(part) === 'bytes') continue;
     if (Object.prototype.toString.call(part).startsWith('[object Temporal.')) return true;
-    for (const inner of part instanceof Map || part instanceof Set ? part : Object.values(part)) open.push(inner);
+    for (const inner of types.isMap(part) || types.isSet(part) ? part : Object.values(part)) open.push(inner);
   }
   return false;
 }
