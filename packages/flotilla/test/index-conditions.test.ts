@@ -68,12 +68,14 @@ test('limits select the same entries with and without an index, in a scan, a cou
     const own = isJson
       ? numbers.filter((one) => typeof one === 'number')
       : [...numbers, Number.NaN, Number.POSITIVE_INFINITY, Buffer.of(1), new Date(noon), new Date(noon + 1)];
+    // Both kinds of call refuse a time of day for JSON.
+    const possible = limit.filter((one) => !isJson || one !== plainTimes.at(-1));
     return fc.record({
       isJson: fc.constant(isJson),
       fields: fc.array(fc.constantFrom<unknown>(...shared, ...own), { minLength: 12, maxLength: 24 }),
       descending: fc.boolean(),
       isBuiltLater: fc.boolean(),
-      limits: fc.array(fc.tuple(fc.constantFrom('gt', 'gte', 'lt', 'lte'), limit, fc.boolean()), {
+      limits: fc.array(fc.tuple(fc.constantFrom('gt', 'gte', 'lt', 'lte'), possible, fc.boolean()), {
         minLength: 6,
         maxLength: 6,
       }),
