@@ -1,4 +1,5 @@
 import type { Milliseconds } from '@flotilla/runtime';
+import type { Many } from '@flotilla/txn-client';
 import type { CollectionCallOptions, ReadOptions } from './call-options.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
 import type { Entry } from './entries/entry.ts';
@@ -7,6 +8,7 @@ import type { IncrementOptions } from './entries/increment-bounds.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import type { AddOptions } from './entries/new-key.ts';
 import type { Page, PageOptions } from './entries/pager.ts';
+import type { IfHolds, UnlessTuple } from './entries/possible-calls.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import type { DeclaredBy, EnsureCall, IfNamed, IndexDeclarations } from './indexes/declared-indexes.ts';
 import type { IndexCalls } from './indexes/index-calls.ts';
@@ -28,7 +30,7 @@ export interface CollectionBase<Value = unknown, Key = string, Input = Value> {
   get(key: Key, options?: Reading): Promise<Value | undefined>;
   has(key: Key, options?: Reading): Promise<boolean>;
   /** Reads one snapshot. */
-  getMany(keys: readonly Key[], options?: Reading): Promise<(Value | undefined)[]>;
+  getMany(keys: Many<Key>, options?: Reading): Promise<(Value | undefined)[]>;
   getEntry(key: Key, options?: Reading): Promise<Entry<Value, Key> | undefined>;
   /** Resolves with the version. Without an option for it, this clears an expiry. @throws {ConditionError} */
   put(key: Key, value: Input, options?: Options<ExpiryOptions & Condition>): Promise<string>;
@@ -44,15 +46,30 @@ export interface CollectionBase<Value = unknown, Key = string, Input = Value> {
     options?: Options<ExpiryOptions>,
   ): Promise<Updated<Next>>;
   /**
+   * Adds to a bigint, from 0 for an absent key, exactly once. `ttlMs` and `expiresAt` apply when the key is created.
+   *
+   * @throws {BoundsError} if the sum would lie beyond `min` or `max`.
+   */
+  increment(
+    this: IfHolds<Value, bigint>,
+    key: Key,
+    by: bigint,
+    options?: Options<IncrementOptions<number | bigint>>,
+  ): Promise<bigint>;
+  /**
    * Adds to a number, from 0 for an absent key, exactly once. `ttlMs` and `expiresAt` apply when the key is created.
    *
    * @throws {BoundsError} if the sum would lie beyond `min` or `max`.
    */
-  increment(key: Key, ...step: [] | [by: number, options?: Options<IncrementOptions> | undefined]): Promise<number>;
+  increment(
+    this: IfHolds<Value, number>,
+    key: Key,
+    ...step: [] | [by: number, options?: Options<IncrementOptions> | undefined]
+  ): Promise<number>;
   /** Sets a new expiry; resolves with whether the key exists. */
   touch(key: Key, ttlMs: Milliseconds, options?: Options): Promise<boolean>;
   /** Applies all writes or none, and resolves with their version. @throws {ConditionError} */
-  batch(writes: readonly BatchWrite<Input, Key>[], options?: Options): Promise<string>;
+  batch(writes: Many<BatchWrite<Input, Key>>, options?: Options): Promise<string>;
   /** The entries of one snapshot, in the order of their keys. */
   scan(range?: Reading<EntryRange<Key>>, options?: Reading): AsyncGenerator<Entry<Value, Key>>;
   /** As `scan`, without the values. */
@@ -112,7 +129,7 @@ export interface PageCall<Value, Key> {
 /** The writes whose caller names no key. */
 export interface KeylessWrites<Value, Key, Input> {
   /** Stores a value, exactly once, under a new key that sorts by time: a UUIDv7. Resolves with the key. */
-  add(value: Input, options?: Options<AddOptions>): Promise<Key>;
+  add(this: UnlessTuple<Key>, value: Input, options?: Options<AddOptions>): Promise<Key>;
   /**
    * Replaces every value by what `change` returns, as `update` does, in small transactions beside other writers. `undefined` leaves an entry as it is, and `deleteEntry` deletes it.
    * The database keeps under `name` how far the rewrite has come, so each entry is changed once, however often the call is made or interrupted.
@@ -185,6 +202,9 @@ interface KeyTypes {
 /** The kinds of values whose type the program chooses. The schemas of zod have the methods of a codec, and are none. */
 export type Values<Value> = 'json' | 'structured' | (ValueCodec<Value> & { readonly '~standard'?: never });
 
+/** A schema tells the type of the keys, which `'tuple'` leaves to a type argument. */
+type TupleKeys<Key> = 'tuple' | ValueSchema<Key>;
+
 interface PatchOption {
   /** Lets leaders apply patches although the collection has a schema, which then checks no patch. */
   readonly uncheckedPatches?: boolean | undefined;
@@ -235,7 +255,7 @@ interface DeclaringOverloads {
     Input = Value,
   >(
     name: string,
-    options: DeclaringOptions<Value, Input, Indexes> & { readonly keys: 'tuple' },
+    options: DeclaringOptions<Value, Input, Indexes> & { readonly keys: TupleKeys<Key> },
   ): DeclaredCollection<Value, Key, Input, Indexes>;
   <
     Value = unknown,
@@ -253,7 +273,7 @@ interface FirstOverloads {
   <Value = unknown>(name: string, options?: PlainOptions<Value> & { readonly keys?: 'text' }): Collection<Value>;
   <Value = unknown, Key extends TupleKey = TupleKey>(
     name: string,
-    options: PlainOptions<Value> & { readonly keys: 'tuple' },
+    options: PlainOptions<Value> & { readonly keys: TupleKeys<Key> },
   ): Collection<Value, Key>;
   <Value = unknown>(
     name: string,
@@ -263,6 +283,10 @@ interface FirstOverloads {
     name: string,
     options: { readonly values: Values; readonly keys?: Keys },
   ): Collection<KeyTypes[Values], KeyTypes[Keys]>;
+  <Values extends 'text' | 'bytes', Key extends TupleKey>(
+    name: string,
+    options: { readonly values: Values; readonly keys: ValueSchema<Key> },
+  ): Collection<KeyTypes[Values], Key>;
   <Value, Keys extends keyof KeyTypes = 'text', Input = Value, UpdateInput = Value>(
     name: string,
     options: SchemaOptions<Value, Keys, Input> & {
@@ -274,14 +298,14 @@ interface FirstOverloads {
 interface TupleSchemaOverloads {
   <Value, Key extends TupleKey, Input = Value, UpdateInput = Value>(
     name: string,
-    options: SchemaOptions<Value, 'tuple', Input> & {
-      readonly keys: 'tuple';
+    options: SchemaOptions<Value, TupleKeys<Key>, Input> & {
+      readonly keys: TupleKeys<Key>;
       readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
     },
   ): Collection<Value, Key, Input> & InputUpdate<Value, Key, UpdateInput>;
   <Value, Key extends TupleKey, Input = Value>(
     name: string,
-    options: SchemaOptions<Value, 'tuple', Input> & { readonly keys: 'tuple' },
+    options: SchemaOptions<Value, TupleKeys<Key>, Input> & { readonly keys: TupleKeys<Key> },
   ): Collection<Value, Key, Input>;
 }
 

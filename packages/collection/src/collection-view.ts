@@ -3,23 +3,17 @@ import { type CallPlans, observeAs, observed, observeMethods, subjectOf } from '
 import { keyText } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
-import { checkOptions, checkRange, invalid, refuseOptions, shown } from './call-options.ts';
+import { checkedIterable, type Many } from '@flotilla/txn-client';
+import { checkOptions, checkRange, invalid, refuseOptions } from './call-options.ts';
 import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import type { Entry } from './entries/entry.ts';
-import {
-  type deleteEntry,
-  type EntryChange,
-  incrementing,
-  type Step,
-  stepIn,
-  type Updated,
-  updating,
-} from './entries/entry-change.ts';
-import { boundsOf, type IncrementOptions, incrementOptions } from './entries/increment-bounds.ts';
+import { type deleteEntry, type EntryChange, incrementing, type Updated, updating } from './entries/entry-change.ts';
+import { type IncrementOptions, incrementOptions, type Step, stepIn } from './entries/increment-bounds.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { type AddOptions, addOptions, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
+import type { IfHolds, UnlessTuple } from './entries/possible-calls.ts';
 import { preparedNow } from './entries/prepared-items.ts';
 import { type ExpiryOptions, expiryOfWrite, expiryOptions } from './entries/write-expiry.ts';
 import type { IndexLookups, NoClear } from './indexes/index-calls.ts';
@@ -75,8 +69,8 @@ export class CollectionView<Value, Key = string> {
     return (await this.#read([key]))[0] !== undefined;
   }
 
-  getMany(keys: readonly Key[]): Promise<(Value | undefined)[]>;
-  async getMany(keys: readonly Key[], options?: unknown): Promise<(Value | undefined)[]> {
+  getMany(keys: Many<Key>): Promise<(Value | undefined)[]>;
+  async getMany(keys: Many<Key>, options?: unknown): Promise<(Value | undefined)[]> {
     refuseOptions('getMany', options);
     return (await this.#read(keys)).map((pair) => pair && decodeSeen(this.#shape, this.#seen, pair.key, pair.value));
   }
@@ -174,10 +168,8 @@ export class CollectionView<Value, Key = string> {
     return aggregation;
   }
 
-  #read(keys: readonly Key[]): Promise<(BytePair | undefined)[]> {
-    if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
-    // The copy turns a hole into `undefined`, which is refused.
-    const stored = [...keys].map((key) => this.#shape.storedKey(key));
+  #read(keys: Many<Key>): Promise<(BytePair | undefined)[]> {
+    const stored = Array.from(checkedIterable('keys', keys), (key) => this.#shape.storedKey(key));
     const reader = this.#reader(stored);
     // Not awaited unless it has to be: the read sees the transaction's writes as they are at the call.
     return types.isPromise(reader) ? reader.then((ready) => ready.readPairs(stored)) : reader.readPairs(stored);
@@ -267,11 +259,11 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   }
 
   /** As `getForUpdate` for a list, with one request for each region. The values have the order of the keys. */
-  async getManyForUpdate(keys: readonly Key[], given: LockOptions = {}): Promise<(Value | undefined)[]> {
+  async getManyForUpdate(keys: Many<Key>, given: LockOptions = {}): Promise<(Value | undefined)[]> {
     const options = checkOptions('getManyForUpdate', given, { waitMs: true });
-    if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
-    this.#writer.checkLockCount(keys.length);
-    const stored = Array.from(keys, (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
+    const listed = [...checkedIterable('keys', keys)];
+    this.#writer.checkLockCount(listed.length);
+    const stored = listed.map((key, at) => this.#shape.storedKey(key, `keys[${at}]`));
     const writer = this.#writer;
     const values = await (writer.lockMany?.(stored, options) ??
       Promise.all(stored.map((key) => writer.lock(key, options))));
@@ -290,6 +282,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   }
 
   /** Writes a value under a new key when the transaction commits, and returns that key at once. Each run of the transaction makes another key. */
+  add(this: UnlessTuple<Key>, value: Input, options?: AddOptions): Key;
   add(value: Input, given?: AddOptions): Key {
     const options = checkOptions('add', given, addOptions);
     const key = newKey(this.#shape, this.#runtime);
@@ -311,11 +304,17 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   }
 
   /** Adds to a number, from 0 for an absent key. Like any write of a transaction, it conflicts with other writes of the key. @throws {BoundsError} */
-  increment(key: Key, ...args: Step<IncrementOptions>): Promise<number> {
+  increment(
+    this: IfHolds<Value, bigint>,
+    key: Key,
+    by: bigint,
+    options?: IncrementOptions<number | bigint>,
+  ): Promise<bigint>;
+  increment(this: IfHolds<Value, number>, key: Key, ...step: Step<IncrementOptions>): Promise<number>;
+  increment(key: Key, ...args: Step<IncrementOptions<number | bigint>, number | bigint>): Promise<number | bigint> {
     const prepare = (storedKey: Uint8Array) => {
       const options = checkOptions('increment', args[1], incrementOptions);
-      const by = stepIn(args);
-      return incrementing(this.#shape, storedKey, by, boundsOf(options), expiryOfWrite('increment', options));
+      return incrementing(this.#shape, storedKey, stepIn(this.#shape, args), expiryOfWrite('increment', options));
     };
     return this.#change('increment', key, prepare, (storedKey, value) => this.#shape.numberIn(storedKey, value));
   }

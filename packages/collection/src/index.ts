@@ -35,7 +35,7 @@ export type { AddOptions } from './entries/new-key.ts';
 export type { Page, PageOptions } from './entries/pager.ts';
 export { UpdateLines } from './entries/update-lines.ts';
 export { parseVersion, versionBehind } from './entries/version.ts';
-export type { ExpiryOptions } from './entries/write-expiry.ts';
+export { type ExpiryOptions, leastUnixMs } from './entries/write-expiry.ts';
 export { isBehindFence } from './entries/write-fence.ts';
 export { ConfinedCollection, type ConfinedDependencies } from './indexes/confined-collection.ts';
 export type {

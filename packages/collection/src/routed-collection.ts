@@ -4,7 +4,15 @@ import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing
 import { kvrpcpb } from '@flotilla/protocol';
 import { inMilliseconds } from '@flotilla/runtime';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
-import { admit, CallTime, goesNearby, NearbyReader, TransactionError } from '@flotilla/txn-client';
+import {
+  admit,
+  CallTime,
+  checkedIterable,
+  goesNearby,
+  type Many,
+  NearbyReader,
+  TransactionError,
+} from '@flotilla/txn-client';
 import { clusterKeyOf, describedKey, entryValue, expiryOf, hasTimeToLive } from '@flotilla/txn-format';
 import {
   callOptions,
@@ -15,7 +23,6 @@ import {
   type CollectionCallOptions as Options,
   type ReadOptions,
   readOptions,
-  shown,
   throwIfCancelled,
 } from './call-options.ts';
 import type { Collection } from './collection-calls.ts';
@@ -29,9 +36,17 @@ import { boundOptions, type CollectionShape, checkedLimit } from './entries/coll
 import { ConditionError } from './entries/condition-error.ts';
 import type { Entry } from './entries/entry.ts';
 import { type EntryWrite, readEntry, type WrittenEntry } from './entries/entry-calls.ts';
-import { type EntryChange, incrementing, keepingExpiry, type Step, stepIn, updating } from './entries/entry-change.ts';
+import { type EntryChange, incrementing, keepingExpiry, updating } from './entries/entry-change.ts';
 import { scanEntries, visitEntries } from './entries/entry-ranges.ts';
-import { BoundsError, boundsOf, type IncrementOptions, incrementOptions } from './entries/increment-bounds.ts';
+import {
+  BoundsError,
+  type Increment,
+  type IncrementOptions,
+  incrementOptions,
+  placeOf,
+  type Step,
+  stepIn,
+} from './entries/increment-bounds.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { nearbyReaderOf, readEntryNearby } from './entries/nearby-reads.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
@@ -143,10 +158,9 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     return pair && this.#shape.entryOf(pair);
   }
 
-  async getMany(keys: readonly Key[], given?: ReadOptions): Promise<(Value | undefined)[]> {
+  async getMany(keys: Many<Key>, given?: ReadOptions): Promise<(Value | undefined)[]> {
     const options = checkOptions('getMany', given, readOptions);
-    if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
-    const stored = Array.from(keys, (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
+    const stored = Array.from(checkedIterable('keys', keys), (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
     const read = async (time: CallTime) => {
       const nearby = NearbyReader.for(this.#deps, options?.maxStaleMs, { type: 'entries', keys: stored });
       const reader = nearby ?? (await freshReader(this.#deps, time));
@@ -196,23 +210,28 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     await this.#write({ op: EntryOp.DeleteEntry, key: this.#shape.storedKey(key) }, options);
   }
 
-  async increment(key: Key, ...args: Step<Options & IncrementOptions>): Promise<number> {
+  /** The sum has the type of the amount, and so is the caller's to name. */
+  increment<Sum>(key: Key, ...args: Step<Options & IncrementOptions<number | bigint>, number | bigint>): Promise<Sum>;
+  async increment(
+    key: Key,
+    ...args: Step<Options & IncrementOptions<number | bigint>, number | bigint>
+  ): Promise<unknown> {
     const options = checkOptions('increment', args[1], known.increment);
-    const by = stepIn(args);
-    const bounds = boundsOf(options);
+    const step = stepIn(this.#shape, args);
     const storedKey = this.#shape.storedKey(key);
     const expiry = expiryOfWrite('increment', options);
     if (this.#shape.hasPlainNumbers && expiry.keeps) {
+      const { bounds, by } = step as Increment<number>;
       const write = { op: EntryOp.IncrementEntry, key: storedKey, value: withExpiry('', expiry), increment: by };
       if (bounds === undefined) return (await this.#write(write, options)).answer.number;
       const { isOutOfBounds, number } = (await this.#write(Object.assign(write, { bounds }), options)).answer;
-      if (isOutOfBounds) throw new BoundsError(this.#shape.describe(storedKey), number, by, bounds);
+      if (isOutOfBounds) throw new BoundsError(placeOf(this.#shape, storedKey), number, by, bounds);
       return number;
     }
     // The leader knows neither schemas nor codecs.
-    const change = incrementing(this.#shape, storedKey, by, bounds, expiry);
+    const change = incrementing(this.#shape, storedKey, step, expiry);
     const { value = noBytes } = await this.#change(storedKey, change, options);
-    return this.#shape.numberIn(storedKey, value) as number;
+    return this.#shape.numberIn(storedKey, value);
   }
 
   async patch(key: Key, given: unknown, givenOptions?: Options & ExpiryOptions): Promise<Value> {
@@ -257,7 +276,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     }
   }
 
-  async batch(writes: readonly BatchWrite<Value, Key>[], given: Options = {}): Promise<string> {
+  async batch(writes: Many<BatchWrite<Value, Key>>, given: Options = {}): Promise<string> {
     const options = checkOptions('batch', given, callOptions);
     const stored = await storedWrites(this.#shape, writes, this.#deps.config);
     const bytes = stored.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
@@ -313,7 +332,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   }
 
   async clear(...args: [range?: Options & KeyRange<Bound<Key>>, options?: Options | undefined]): Promise<number> {
-    const [range = {}, options] = args;
+    const [range = {} as Options & KeyRange<Bound<Key>>, options] = args;
     if (args.length > 0) checkClearRange(args[0], 'part');
     checkOptions('clear', options, callOptions);
     const limits = inMilliseconds({ signal: range.signal, timeoutMs: range.timeoutMs, ...options }, invalid);

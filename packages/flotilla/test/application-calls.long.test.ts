@@ -50,6 +50,7 @@ test('added keys sort as they were made, as text and as bytes, and tuples are re
   const bytes = db.collection<number>('bytes', { keys: 'bytes' });
   const key = await bytes.add(1, { ttlMs: 3_600_000 });
   expect([key.length, await bytes.getEntry(key)]).toMatchObject([16, { value: 1, expiresAt: expect.any(Date) }]);
+  // @ts-expect-error: add makes no tuples
   await expect(db.collection('tuples', { keys: 'tuple' }).add(1)).rejects.toMatchObject(refusal('are tuples; use put'));
   await expect(numbers.add(1, { ifVersion: null } as never)).rejects.toMatchObject(refusal('add: unknown option'));
 });

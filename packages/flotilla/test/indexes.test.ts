@@ -111,8 +111,10 @@ test('single writes keep their meaning beside indexes', async () => {
   await expect(users.delete('ada', { ifVersion: null })).rejects.toMatchObject({ entry: { version } });
   await Promise.all(Array.from({ length: 10 }, () => users.update('ada', (old) => ({ email: `${old?.email}a` }))));
   expect(await users.by('email').getEntry('a'.repeat(11))).toMatchObject({ key: 'ada', expiresAt });
+  // @ts-expect-error: a user is no number
   await Promise.all(Array.from({ length: 10 }, () => users.increment('visits')));
   expect(await users.get('visits')).toBe(10);
+  // @ts-expect-error: a user is no number
   await expect(users.increment('ada')).rejects.toMatchObject({ code: 'invalidArgument' });
   expect([await users.touch('bob', 1e6), await users.touch('nobody', 1e6)]).toEqual([true, false]);
   await users.put('eve', { email: 'eve@x' }, { expiresAt: Date.now() - 1 });

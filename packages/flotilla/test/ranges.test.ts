@@ -72,6 +72,7 @@ test('a key of text is one part', async () => {
   const words = db.collection<number>('words');
   for (const key of ['re', 'red', 'red\0']) await words.put(key, 1);
   expect(await collect(words.keys({ equals: 'red' }))).toEqual(['red']);
+  // @ts-expect-error: keys of text take no limits
   await expect(words.count({ gt: 'a' })).rejects.toMatchObject(refusal('no tuples'));
 });
 

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import type { CollectionShape } from '@flotilla/collection';
-import { bytesOfText, invalid, maxSpanMs, shown } from '@flotilla/collection';
+import { bytesOfText, invalid, leastUnixMs, maxSpanMs, shown } from '@flotilla/collection';
 import { asDate, asMilliseconds } from '@flotilla/runtime';
 import { currentCall } from '@flotilla/txn-client';
 import type { JobOptions } from './queue-calls.ts';
@@ -69,5 +69,8 @@ export function checkedMs(field: string, given: unknown): number {
 
 function checkedDate(at: unknown): number {
   if (types.isDate(at) && at.getTime() < endOfDatesMs) return at.getTime();
-  throw invalid(`at: must be a valid Date before the year 4000, got ${shown(at)}`);
+  if (typeof at === 'number' && at >= leastUnixMs && at < endOfDatesMs) return Math.ceil(at);
+  throw invalid(
+    `at: must be a valid Date before the year 4000, or Unix time in milliseconds (not seconds), got ${shown(at)}`,
+  );
 }

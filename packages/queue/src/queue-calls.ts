@@ -5,8 +5,8 @@ import type { CloseOptions, Milliseconds, TemporalInstant } from '@flotilla/runt
 export interface JobOptions {
   /** The job runs no earlier than this long after it was added, by the database's clock. */
   readonly delayMs?: Milliseconds | undefined;
-  /** The job runs no earlier than this, by the database's clock. It excludes `delayMs`. */
-  readonly at?: Date | TemporalInstant | undefined;
+  /** The job runs no earlier than this, by the database's clock. A number is Unix time in milliseconds. It excludes `delayMs`. */
+  readonly at?: Date | TemporalInstant | number | undefined;
   /** The job's name, which is made up unless given. */
   readonly id?: string | undefined;
   /**

@@ -21,6 +21,7 @@ import {
   TransientMap,
 } from '@flotilla/runtime';
 import { ClusterVersionTracker, type SchedulerClient } from '@flotilla/scheduler-client';
+import type { Many } from '@flotilla/txn-client';
 import {
   admit,
   type Beginning,
@@ -103,7 +104,7 @@ export type JoinCalls = CollectionCalls & {
   /** As `getForUpdate` for a list, with one request for each region. The values have the order of the keys. */
   getManyForUpdate<Data>(
     this: ReadView<Data>,
-    keys: readonly DataInput[],
+    keys: Many<DataInput>,
     options?: LockOptions,
   ): Promise<(Data | undefined)[]>;
 };

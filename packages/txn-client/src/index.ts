@@ -17,6 +17,7 @@ export { admissionErrors, admit } from './admit.ts';
 export { type BeginOptions, checkBeginOptions, checkMs, checkSignal, type LockOptions } from './begin-options.ts';
 export type { BytePair } from './byte-pair.ts';
 export { CallTime } from './call-time.ts';
+export { checkedIterable, type Many } from './checked-iterable.ts';
 export type {
   AssumedStates,
   ClientDependencies,

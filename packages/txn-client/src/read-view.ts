@@ -5,6 +5,7 @@ import type { ClusterFeature } from '@flotilla/scheduler-client';
 import { type Condition, matcherOf, type Totals } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
+import { checkedIterable, type Many } from './checked-iterable.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
 import { MergedScan } from './merged-scan.ts';
@@ -42,7 +43,7 @@ export interface ReadView<Data> {
   /** The value of a key; `undefined` when there is none. An empty value is a value. */
   get(key: DataInput): Promise<Data | undefined>;
   /** The values of keys, in the keys' order. */
-  getMany(keys: readonly DataInput[]): Promise<(Data | undefined)[]>;
+  getMany(keys: Many<DataInput>): Promise<(Data | undefined)[]>;
   /** Pairs in key order, read as they are asked for. */
   scan(options?: ScanOptions): AsyncIterable<Pair<Data>>;
 }
@@ -102,11 +103,9 @@ export class ViewReader<Data> implements ReadView<Data> {
     return pair && this.#codec.decode(pair.value);
   }
 
-  async getMany(keys: readonly DataInput[], options?: unknown): Promise<(Data | undefined)[]> {
+  async getMany(keys: Many<DataInput>, options?: unknown): Promise<(Data | undefined)[]> {
     checkOptionsOf.getMany(options);
-    if (!Array.isArray(keys))
-      throw new TransactionError('invalidArgument', `keys: must be an array, got ${typeof keys}`);
-    const pairs = await this.readPairs(Array.from(keys, (key) => this.#keyOf(key)));
+    const pairs = await this.readPairs(Array.from(checkedIterable('keys', keys), (key) => this.#keyOf(key)));
     return pairs.map((pair) => pair && this.#codec.decode(pair.value));
   }
 

@@ -75,6 +75,7 @@ export interface TransactionErrorFacts extends ErrorOptions {
 /** A transaction, or a call of it, that did not succeed. */
 export class TransactionError extends FlotillaError {
   readonly code: TransactionErrorCode;
+  /** The key that the error is about, in bytes. Only a `BoundsError` has it as its collection takes it. */
   readonly key: Uint8Array | undefined;
   readonly other: bigint | undefined;
   readonly waitedMs: number | undefined;

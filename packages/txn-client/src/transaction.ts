@@ -4,6 +4,7 @@ import { keyText } from '@flotilla/region';
 import { type CloseOptions, closeOptionCheck } from '@flotilla/runtime';
 import type { BeginOptions, LockOptions } from './begin-options.ts';
 import type { BytePair } from './byte-pair.ts';
+import { checkedIterable, type Many } from './checked-iterable.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
@@ -15,7 +16,7 @@ import { ownScanOptions, type Pair, type ScanOptions } from './read-view.ts';
 import type { ReadRange, UsedKeys } from './reserved-keys.ts';
 import type { EntryAccess, PairReader, Transaction } from './transaction-calls.ts';
 import { TransactionEnd } from './transaction-end.ts';
-import { TransactionError } from './transaction-error.ts';
+import type { TransactionError } from './transaction-error.ts';
 import { TransactionReads } from './transaction-reads.ts';
 import { type Beginning, TransactionRun } from './transaction-run.ts';
 import { hasEnded } from './transaction-state.ts';
@@ -71,7 +72,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return this.#reads.view().get(key, options);
   }
 
-  async getMany(keys: readonly DataInput[], options?: unknown): Promise<(Data | undefined)[]> {
+  async getMany(keys: Many<DataInput>, options?: unknown): Promise<(Data | undefined)[]> {
     return this.#reads.view().getMany(keys, options);
   }
 
@@ -162,12 +163,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return value === undefined ? undefined : this.#codec.decode(value);
   }
 
-  async getManyForUpdate(keys: readonly DataInput[], given: LockOptions = {}): Promise<(Data | undefined)[]> {
+  async getManyForUpdate(keys: Many<DataInput>, given: LockOptions = {}): Promise<(Data | undefined)[]> {
     const options = checkOptionsOf.getManyForUpdate(given);
-    if (!Array.isArray(keys))
-      throw new TransactionError('invalidArgument', `keys: must be an array, got ${typeof keys}`);
-    checkLockCount(keys.length, this.#run.deps.config);
-    const stored = Array.from(keys, (key) => toKey('key', key));
+    const listed = [...checkedIterable('keys', keys)];
+    checkLockCount(listed.length, this.#run.deps.config);
+    const stored = listed.map((key) => toKey('key', key));
     return (await this.#readForUpdate(stored, options, false)).map((value) => value && this.#codec.decode(value));
   }
 

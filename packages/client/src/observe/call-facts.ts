@@ -65,8 +65,8 @@ export function dataOf(plan: CallPlan, args: readonly unknown[], recorded: Recor
 }
 
 function isRange(given: unknown): given is Readonly<Record<string, unknown>> {
-  const isKey = Array.isArray(given) || types.isUint8Array(given) || types.isDate(given);
-  return typeof given === 'object' && given !== null && !isKey;
+  // A tuple, bytes and the keys of `getMany` are iterable.
+  return typeof given === 'object' && given !== null && !(Symbol.iterator in given) && !types.isDate(given);
 }
 
 function boundsOf(range: Readonly<Record<string, unknown>>): object {

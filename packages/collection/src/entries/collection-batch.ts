@@ -1,13 +1,15 @@
 import { types } from 'node:util';
 import {
   type BytePair,
+  checkedIterable,
   type EntryAccess,
+  type Many,
   readInParts,
   type TransactionConfig,
   TransactionError,
   WriteBuffer,
 } from '@flotilla/txn-client';
-import { checkOptions, invalid, shown, shownKind } from '../call-options.ts';
+import { checkOptions, invalid, shown } from '../call-options.ts';
 import type { BatchWrite } from './batch-write.ts';
 import type { CollectionShape } from './collection-shape.ts';
 import { ConditionError } from './condition-error.ts';
@@ -31,10 +33,9 @@ const fieldsOf = {
 /** Checks and copies a batch at once, and no further than a transaction's limits allow. An error names the position of its write. */
 export function storedWrites<Value, Key>(
   shape: CollectionShape<Value, Key>,
-  writes: readonly BatchWrite<unknown, Key>[],
+  writes: Many<BatchWrite<unknown, Key>>,
   limits: TransactionConfig,
 ): Promise<StoredWrite[]> {
-  if (!Array.isArray(writes)) throw invalid(`batch: expected an array of writes, got ${shownKind(writes)}`);
   const counted = new WriteBuffer(limits);
   const count = (one: StoredWrite): StoredWrite => {
     counted.set(one.key, one.value);
@@ -42,17 +43,20 @@ export function storedWrites<Value, Key>(
   };
   const stored: (StoredWrite | Promise<StoredWrite>)[] = [];
   let isLate = false;
-  for (let at = 0; at < writes.length; at += 1) {
-    try {
-      const one = storedWrite(shape, writes[at] as BatchWrite<unknown, Key>);
+  let at: number | undefined;
+  try {
+    for (const write of checkedIterable('batch', writes)) {
+      const position = stored.length;
+      at = position;
+      const one = storedWrite(shape, write);
       isLate ||= types.isPromise(one);
-      stored.push(types.isPromise(one) ? one.then(count).catch((error) => refusalAt(at, error)) : count(one));
-    } catch (error) {
-      return Promise.all([
-        ...stored.filter(types.isPromise),
-        refusalAt(at, error as TransactionError),
-      ]) as Promise<never>;
+      stored.push(types.isPromise(one) ? one.then(count).catch((error) => refusalAt(position, error)) : count(one));
+      at = undefined;
     }
+  } catch (error) {
+    // What the iterable itself throws belongs to no write.
+    const refusal = at === undefined ? Promise.reject(error) : refusalAt(at, error as TransactionError);
+    return Promise.all([...stored.filter(types.isPromise), refusal]) as Promise<never>;
   }
   return isLate ? Promise.all(stored) : Promise.resolve(stored as StoredWrite[]);
 }

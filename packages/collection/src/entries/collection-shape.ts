@@ -15,8 +15,9 @@ import {
   parseKeepingNumbers,
 } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
+import { checkKey } from '../values/key-schema.ts';
 import { withStoredDigits } from '../values/stored-digits.ts';
-import { decodeTupleFrom, encodeTupleBehind } from '../values/tuple-key.ts';
+import { decodeTupleFrom, encodeTupleBehind, type TupleKey } from '../values/tuple-key.ts';
 import { type ChangeCall, lacksField, withUnknownFields } from '../values/unknown-fields.ts';
 import {
   bytesOfText,
@@ -31,7 +32,7 @@ import { copyOf, objectsIn } from '../values/value-parts.ts';
 import { outputOfRead, revisedOutput, withUntouchedParts } from '../values/value-revision.ts';
 import { isSchema, outputOf, type SchemaResult, type ValueSchema } from '../values/value-schema.ts';
 import type { Entry } from './entry.ts';
-import type { Bound, KeyRange } from './key-range.ts';
+import type { Bound, RangeBounds } from './key-range.ts';
 import {
   compared,
   equalParts,
@@ -55,8 +56,8 @@ export type CollectionOptions = {
   readonly updateSchema?: ValueSchema | undefined;
   /** Lets leaders apply patches although the collection has a schema, which then checks no patch. */
   readonly uncheckedPatches?: boolean | undefined;
-  /** `'text'` unless given. */
-  readonly keys?: 'text' | 'bytes' | 'tuple' | undefined;
+  /** `'text'` unless given. A schema describes tuples, and checks the key of each call. */
+  readonly keys?: 'text' | 'bytes' | 'tuple' | ValueSchema<TupleKey> | undefined;
 };
 
 /** The change of which a value is the result. */
@@ -129,6 +130,7 @@ export class CollectionShape<Value, Key> {
   readonly valueRules: readonly unknown[];
   readonly #prefix: Uint8Array;
   readonly #keys: (typeof keyCodecs)[keyof typeof keyCodecs];
+  readonly #keySchema: ValueSchema | undefined;
   readonly #values: ContentCodec;
   readonly #schema: ValueSchema | undefined;
   readonly #updateSchema: ValueSchema | undefined;
@@ -152,10 +154,12 @@ export class CollectionShape<Value, Key> {
       keys: true,
       indexes: true,
     });
-    const { keys = 'text', uncheckedPatches = false, updateSchema, values = 'json' } = options;
+    const { keys: givenKeys = 'text', uncheckedPatches = false, updateSchema, values = 'json' } = options;
     if (typeof uncheckedPatches !== 'boolean')
       throw invalid(`uncheckedPatches: must be true or false, got ${shown(uncheckedPatches)}`);
-    if (!Object.hasOwn(keyCodecs, keys)) throw invalid(`keys: must be 'text', 'bytes' or 'tuple', got ${shown(keys)}`);
+    const keys = isSchema(givenKeys) ? 'tuple' : givenKeys;
+    if (!Object.hasOwn(keyCodecs, keys))
+      throw invalid(`keys: must be 'text', 'bytes' or 'tuple', or a Standard Schema of a tuple; got ${shown(keys)}`);
     const { schema = isSchema(values) ? values : undefined } = options;
     if (schema !== undefined && !isSchema(schema))
       throw invalid(`schema: must be a Standard Schema, got ${shown(schema)}`);
@@ -170,6 +174,7 @@ export class CollectionShape<Value, Key> {
     this.valueRules = [values, schema, updateSchema];
     this.#prefix = collectionPrefix(name);
     this.#keys = keyCodecs[keys];
+    this.#keySchema = isSchema(givenKeys) ? givenKeys : undefined;
     this.#values = contentCodecOf(values);
     this.#schema = schema;
     this.#updateSchema = updateSchema;
@@ -184,7 +189,15 @@ export class CollectionShape<Value, Key> {
     return this.#prefix;
   }
 
-  storedKey(key: Bound<Key>, field = 'key'): Uint8Array {
+  /** A whole key, which the schema of the keys has to accept. */
+  storedKey(key: Key, field = 'key'): Uint8Array {
+    const stored = this.storedBound(key, field);
+    if (this.#keySchema !== undefined) checkKey(this.#keySchema, field, key as TupleKey);
+    return stored;
+  }
+
+  /** A place among the keys, which need not be a key itself. */
+  storedBound(key: Bound<Key>, field = 'key'): Uint8Array {
     const stored = this.#keys.encode(this.#prefix, field, key);
     const bytes = stored.length - this.#prefix.length;
     if (bytes > maxKeyBytes) throw invalid(`${field}: ${bytes} bytes, the limit is ${maxKeyBytes}`);
@@ -264,14 +277,14 @@ export class CollectionShape<Value, Key> {
   }
 
   /** The stored keys that lie within all bounds. The start may lie behind the end. A read may go on behind the key of an earlier one, and a `clear` never does. */
-  storedRange(range: KeyRange<Bound<Key>>, isReverse = false, isClear = false): StoredRange {
+  storedRange(range: RangeBounds<Bound<Key>>, isReverse = false, isClear = false): StoredRange {
     const { after, end, prefix, start } = range;
     const isTuple = this.keyKind === 'tuple';
     const equal = equalParts(range, 'part');
     let first: Span | undefined;
     if (equal !== undefined) first = this.#spanOf('equals', isTuple ? equal : range.equals);
     else if (prefix !== undefined && isTuple) first = this.#spanOf('prefix', prefix);
-    else if (prefix !== undefined) first = spanOfBeginning(this.storedKey(prefix, 'prefix'));
+    else if (prefix !== undefined) first = spanOfBeginning(this.storedBound(prefix, 'prefix'));
     const within = compared(first ?? spanOfBeginning(this.#prefix), range, {
       spanOf: (name, part) => {
         if (isTuple) return this.#spanOf(name, [...(equal ?? []), part]);
@@ -282,7 +295,7 @@ export class CollectionShape<Value, Key> {
       kindSpanOf: (part) => spanOfKind(first?.start ?? this.#prefix, tupleKindOf(part)),
     });
     const keyOf = (name: string, bound: Bound<Key>): Uint8Array => {
-      const key = this.storedKey(bound, name);
+      const key = this.storedBound(bound, name);
       const check = isTuple || equal !== undefined ? refuseOutside : refuseDisjoint;
       if (first !== undefined) check(first, name, key, () => `collection ${shown(this.name)}`);
       return key;
@@ -298,7 +311,7 @@ export class CollectionShape<Value, Key> {
     for (const [at, bound] of (isTuple ? limits : []).entries()) {
       const parts = (bound ?? []) as readonly unknown[];
       if (parts.length === 0) continue;
-      const [before, last] = [this.storedKey(parts.slice(0, -1) as Key), parts.at(-1)];
+      const [before, last] = [this.storedBound(parts.slice(0, -1) as Key), parts.at(-1)];
       span = withinKind(span, { isEnd: at === 2, before, last, kind: spanOfKind(before, tupleKindOf(last)) });
     }
     return { ...span, isReverse };
@@ -306,7 +319,7 @@ export class CollectionShape<Value, Key> {
 
   /** One key, or the tuples with these first parts. */
   #spanOf(field: string, bound: unknown): Span {
-    const key = this.storedKey(bound as Key, field);
+    const key = this.storedBound(bound as Key, field);
     return this.keyKind === 'tuple' ? spanOfParts(key) : { start: key, end: successorOf(key) };
   }
 

@@ -1,14 +1,13 @@
 // The writes that depend on the entry as it is. A collection and a transaction run the same changes, each in its own way.
 
 import { types } from 'node:util';
-import type { kvrpcpb } from '@flotilla/protocol';
 import { isPlainObject } from '@flotilla/runtime';
 import { type BytePair, TransactionError } from '@flotilla/txn-client';
 import { contentOf, incremented } from '@flotilla/txn-format';
 import { invalid, shown, shownKind } from '../call-options.ts';
 import { isSameValue } from '../values/temporal-parts.ts';
 import type { CollectionShape } from './collection-shape.ts';
-import { refusalError } from './increment-bounds.ts';
+import { type Increment, placeOf, refusalError } from './increment-bounds.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
 /**
@@ -62,14 +61,13 @@ export function isCollapsed(given: unknown, next: unknown): boolean {
 export function incrementing<Value, Key>(
   shape: CollectionShape<Value, Key>,
   key: Uint8Array,
-  by: number,
-  bounds: kvrpcpb.SumBounds | undefined,
+  { bounds, by }: Increment,
   expiry: WriteExpiry,
 ): EntryChange {
   return async (present) => {
-    const before = present === undefined ? 0 : (shape.numberIn(present.key, present.value) ?? null);
+    const before = present && (shape.numberIn(present.key, present.value) ?? null);
     const { refusal, value: sum } = incremented(before, by, bounds);
-    if (refusal !== undefined) throw refusalError('increment', shape.describe(key), refusal);
+    if (refusal !== undefined) throw refusalError('increment', placeOf(shape, key), refusal);
     const content = shape.hasPlainNumbers
       ? String(sum)
       : await shape.revisedContent(sum, { call: 'update', key, stored: present?.value });
@@ -87,14 +85,4 @@ export function rethrowFor(subject: string, error: unknown): never {
 /** A stored value with the expiry of the present entry, as `put` with `keepTtl` writes it. */
 export function keepingExpiry(value: Uint8Array, present: BytePair | undefined): Uint8Array {
   return withExpiry(contentOf(value), { keeps: true }, present?.value);
-}
-
-/** The arguments of `increment` behind the key. */
-export type Step<Options> = [] | [by: number, options?: Options | undefined];
-
-/** What `increment` adds. An amount that is `undefined` by mistake must not count as 1. @throws {TransactionError} with code `invalidArgument`. */
-export function stepIn(args: Step<unknown>): number {
-  const by = args.length === 0 ? 1 : args[0];
-  if (Number.isFinite(by)) return by;
-  throw invalid(`by: must be a finite number, got ${shown(by)}${by === undefined ? '; write 1 to add 1' : ''}`);
 }

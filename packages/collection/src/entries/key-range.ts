@@ -22,8 +22,8 @@ export interface Comparisons<Part> {
   readonly lte?: Part | undefined;
 }
 
-/** The keys that lie within all given bounds. A key of text or bytes is one part for `equals`, and takes no comparisons. */
-export interface KeyRange<Key = string> extends Comparisons<TuplePart> {
+/** The bounds of a range, with parts of any type. */
+export interface RangeBounds<Key> extends Comparisons<TuplePart> {
   /** The whole first parts. This is safe for what comes from a request: `undefined`, `{}` and `[]` are refused. */
   readonly equals?: Key | TuplePart;
   /** The keys that begin with this. A tuple matches whole parts. `undefined` and `[]` are refused. */
@@ -36,9 +36,55 @@ export interface KeyRange<Key = string> extends Comparisons<TuplePart> {
   readonly end?: Key | undefined;
 }
 
-/** Which entries a scan gives. */
-export interface EntryRange<Key = string> extends KeyRange<Key> {
+/** A limit need not be a value that a part can have, but is of its kind. */
+type KindOf<Part> = Part extends string
+  ? string
+  : Part extends number
+    ? number
+    : Part extends bigint
+      ? bigint
+      : Part extends boolean
+        ? boolean
+        : Part extends Uint8Array
+          ? Uint8Array
+          : TuplePart;
+
+/** `equals` with these parts. A single part needs no array. */
+type Equal<Parts extends readonly unknown[]> = Parts extends readonly []
+  ? { readonly equals?: never }
+  : { readonly equals: Readonly<Parts> | (Parts extends readonly [infer Only] ? KindOf<Only> : never) };
+
+/** Each length of `equals`, with the limits of the part that follows. */
+type Limits<Rest, Before extends readonly unknown[] = []> = Rest extends readonly []
+  ? never
+  : Rest extends readonly [infer Next, ...infer Others]
+    ? (Equal<Before> & Comparisons<KindOf<Next>>) | Limits<Others, [...Before, Next]>
+    : Rest extends readonly unknown[]
+      ? (Equal<Before> | Equal<[...Before, ...Rest]>) & Comparisons<KindOf<NonNullable<Rest[number]>>>
+      : never;
+
+/** Takes a member of a conditional type, so that a generic function is judged by the constraint of its keys. */
+type PartBounds<Key> = (Key extends readonly []
+  ? { readonly bounds: Comparisons<never> & { readonly equals?: never } }
+  : Key extends readonly [infer First, ...unknown[]]
+    ? {
+        readonly bounds:
+          | Limits<Key>
+          | (Comparisons<never> & { readonly equals?: Bound<Readonly<Key>> | KindOf<First> });
+      }
+    : Key extends string
+      ? { readonly bounds: Comparisons<never> & { readonly equals?: string } }
+      : { readonly bounds: unknown })['bounds'];
+
+/** The keys that lie within all given bounds. A key of text or bytes is one part for `equals`, and takes no comparisons. */
+export type KeyRange<Key = string> = RangeBounds<Key> & PartBounds<Key>;
+
+/** How a scan walks its range. */
+interface ScanOrder {
   readonly limit?: number | undefined;
   /** Reads the same range in descending order. */
   readonly reverse?: boolean | undefined;
 }
+
+/** Which entries a scan gives. */
+export type EntryRange<Key = string> = KeyRange<Key> & ScanOrder;

@@ -26,7 +26,7 @@ export interface WriteExpiry {
 
 const none: WriteExpiry = { keeps: false };
 /** As milliseconds this is a time in 1973, and as seconds one beyond the year 5000. */
-const leastUnixMs = 1e11;
+export const leastUnixMs = 1e11;
 
 /**
  * Unless told otherwise, `put` clears an expiry and `update` keeps it. `increment` keeps it even beside a time, which is for a new key.

@@ -97,7 +97,7 @@ export async function rowRange<Key>(
     if (parts.length <= on.length) return rows.keyOf(fieldsOf(field, parts));
     if (mayHaveKey && parts.length === on.length + 1) {
       const fields = fieldsOf(field, parts.slice(0, -1));
-      return rows.keyOf(fields, shape.storedKey(parts.at(-1) as Key, `${field}: the last part`));
+      return rows.keyOf(fields, shape.storedBound(parts.at(-1) as Key, `${field}: the last part`));
     }
     throw invalid(`${field}: index ${shown(name)} has only the fields ${shown(on)}, got ${shown(bound)}`);
   };

@@ -4,7 +4,7 @@ import { applyPatch, namesOf, type Patch, type PatchRefusal, patchStored, type S
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { rethrowFor } from '../entries/entry-change.ts';
-import { refusalError } from '../entries/increment-bounds.ts';
+import { placeOf, refusalError } from '../entries/increment-bounds.ts';
 import { type ExpiryOptions, expiryOfWrite, type WriteExpiry, withExpiry } from '../entries/write-expiry.ts';
 import { copyOf, partAt } from '../values/value-parts.ts';
 import { checkedPatch } from './checked-patch.ts';
@@ -29,7 +29,10 @@ export function entryPatch<Value, Key>(
 }
 
 /** What a patch needs of its collection. */
-type Shape = Pick<CollectionShape<unknown, unknown>, 'decode' | 'describe' | 'revisedContent' | 'valueRules'>;
+type Shape = Pick<
+  CollectionShape<unknown, unknown>,
+  'decode' | 'describe' | 'keyOf' | 'name' | 'revisedContent' | 'valueRules'
+>;
 
 abstract class EntryPatch {
   protected readonly shape: Shape;
@@ -46,7 +49,7 @@ abstract class EntryPatch {
   }
 
   errorOf(refusal: PatchRefusal): TransactionError {
-    return refusalError('patch', this.shape.describe(this.key), refusal);
+    return refusalError('patch', placeOf(this.shape, this.key), refusal);
   }
 }
 

@@ -31,10 +31,12 @@ export function isSchema(given: unknown): given is ValueSchema {
 }
 
 /** The output of a schema. @throws {TransactionError} with code `invalidArgument` and the schema's `issues`. */
-export function outputOf(result: SchemaResult<unknown>, hint = ''): unknown {
+export function outputOf(result: SchemaResult<unknown>, hint = '', subject = 'value'): unknown {
   const { issues } = result;
   if (issues === undefined) return result.value;
-  const lines = issues.slice(0, 5).map((issue) => `value${pathOf(stepsOf(issue))}: ${withoutInput(issue.message)}`);
+  const lines = issues
+    .slice(0, 5)
+    .map((issue) => `${subject}${pathOf(stepsOf(issue))}: ${withoutInput(issue.message)}`);
   throw new TransactionError('invalidArgument', lines.join('; ') + hint, { issues });
 }
 

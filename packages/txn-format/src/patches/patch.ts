@@ -88,7 +88,11 @@ function summed(found: unknown, { by, max, min, path }: Sum, checksBounds: boole
   const sum = before + (by as number);
   if (checksBounds && !((min === undefined || min <= sum) && (max === undefined || sum <= max))) {
     const bounds = { min: Number(min ?? Number.NEGATIVE_INFINITY), max: Number(max ?? Number.POSITIVE_INFINITY) };
-    return { refusal: { reason: '', path, beyond: { value: Number(before), by: Number(by), ...bounds } } };
+    const [bigintValue, bigintBy, bigintMin, bigintMax] = [before, by, min, max].map((amount) =>
+      typeof amount === 'bigint' ? String(amount) : undefined,
+    );
+    const beyond = { value: Number(before), by: Number(by), ...bounds, bigintValue, bigintBy, bigintMin, bigintMax };
+    return { refusal: { reason: '', path, beyond } };
   }
   if (typeof by === 'bigint' || Math.max(Math.abs(before), Math.abs(sum)) <= Number.MAX_SAFE_INTEGER)
     return { value: sum };

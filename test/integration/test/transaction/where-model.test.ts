@@ -98,7 +98,7 @@ async function compare(random: Random, view: CollectionView<Item>, model: Model,
     ],
   ] as const);
   const target = index === undefined ? view : (view.by(index) as unknown as typeof view);
-  const range = { ...bounds, where };
+  const range = { ...(bounds as object), where };
   const wanted = inRange.filter(([, item]) => isWanted(item));
   // Backwards, an entry stands at its last element.
   const reverse = !(index === 'tag' && 'gte' in bounds) && random.fraction() < 0.5;
@@ -118,7 +118,7 @@ async function compare(random: Random, view: CollectionView<Item>, model: Model,
     cursor = page.cursor as string | undefined;
   }
   expect(paged).toEqual(keys);
-  expect([await target.count(range), await target.count(bounds)]).toEqual([wanted.length, inRange.length]);
+  expect([await target.count(range), await target.count(bounds as object)]).toEqual([wanted.length, inRange.length]);
 
   const items = wanted.map(([, item]) => item);
   const asked = { ...range, sum: 'n', min: 'n', max: 'name' } as const;
