@@ -221,9 +221,23 @@ test('a long integer of JSON compares and adds up by its digits, and a stored nu
   await posts.put('number', { id: 2 ** 60 });
   expect(await collect(posts.keys({ where: { id } }))).toEqual([`${id}`]);
   expect(await collect(posts.keys({ where: { id: 2 ** 60 } }))).toEqual(['number']);
-  expect(await posts.aggregate({ where: { id: gte(id) }, sum: 'id' })).toEqual({ count: 2, sum: 2n * id + 1n });
+  expect(await texts.aggregate({ where: { id: gte(id) }, sum: 'id' })).toEqual({ count: 2, sum: 2n * id + 1n });
+  await expect(posts.aggregate({ where: { id: gte(id) }, sum: 'id' })).rejects.toThrow('would round');
+  expect(await posts.aggregate({ where: { id: 2 ** 60 }, sum: 'id' })).toEqual({ count: 1, sum: 2 ** 60 });
   expect(await posts.aggregate({ min: 'id', max: 'id' })).toEqual({ count: 3, min: 2 ** 60, max: id + 1n });
 });
+
+test.each(['json', 'structured'] as const)(
+  'a sum of numbers in %s is never a bigint, and never rounded',
+  async (values) => {
+    const sizes = db.collection<number>(`sizes-${values}`, { values });
+    await sizes.put('a', Number.MAX_SAFE_INTEGER);
+    await sizes.put('b', 2);
+    await expect(sizes.aggregate({ sum: '' })).rejects.toThrow('a number would round it');
+    await sizes.put('c', -3);
+    expect(await sizes.aggregate({ sum: '' })).toEqual({ count: 3, sum: Number.MAX_SAFE_INTEGER - 1 });
+  },
+);
 
 test('totals go through arrays, and sum names the entry whose field is no number', async () => {
   const totals = await ordersOf().aggregate({ sum: 'lines.count', max: 'lines.sku' });

@@ -21,7 +21,7 @@ import { conditionIn, type ValueShape, whereOption } from './where.ts';
 
 type TotalName = (typeof totalNames)[number];
 type Asked = { readonly [Name in TotalName | 'groupBy']?: unknown };
-type Shape = ValueShape & Pick<CollectionShape<unknown, unknown>, 'keyKind'>;
+type Shape = ValueShape & Pick<CollectionShape<unknown, unknown>, 'hasPlainNumbers' | 'keyKind'>;
 
 const totalNames = ['sum', 'min', 'max'] as const;
 
@@ -41,6 +41,8 @@ export class Aggregation extends Accumulation {
   /** Whether the call has `orderBy` or `limit`, which need the feature `orderedScans`. */
   readonly #isOrdered: boolean;
   readonly #hasJsonValues: boolean;
+  /** Whether the values are text or bytes, whose type says nothing of their fields. */
+  readonly #hasRawValues: boolean;
   readonly #order: readonly GroupOrder[];
   readonly #limit: number | undefined;
   /** The options that were given, and whether each was a list. */
@@ -73,6 +75,7 @@ export class Aggregation extends Accumulation {
     this.#limit = limit === undefined ? undefined : checkedCount('limit', limit);
     this.#isList = isList;
     this.#hasJsonValues = shape.hasJsonValues;
+    this.#hasRawValues = shape.hasPlainNumbers && !shape.hasJsonValues;
   }
 
   /** `undefined` if the cluster is known to have what the call needs. @throws {TransactionError} with code `unsupported`. */
@@ -88,10 +91,22 @@ export class Aggregation extends Accumulation {
 
   /** What `aggregate` resolves with. Its type follows from the options, and so is the caller's to name. */
   result<Result>(): Result {
-    const groups = this.totals
-      .groups(this.#order, this.#limit)
-      .map((group) => this.#resultOf(this.#hasJsonValues ? withJsonNumbers(group) : group));
-    return (this.#isList.has('groupBy') ? groups : groups[0]) as Result;
+    const found = this.totals.groups(this.#order, this.#limit);
+    const groups = this.#hasJsonValues ? found.map(withJsonNumbers) : found;
+    if (!this.#hasRawValues) this.#refuseLargeSums(groups);
+    const results = groups.map((group) => this.#resultOf(group));
+    return (this.#isList.has('groupBy') ? results : results[0]) as Result;
+  }
+
+  /** The sum of numbers has the type `number`, so it can be neither a bigint nor rounded. */
+  #refuseLargeSums(groups: readonly GroupTotals[]): void {
+    const { spec, sums } = this.totals;
+    for (const [at, column] of sums.entries()) {
+      const isLarge = groups.some(({ sum }) => typeof sum[at] === 'bigint');
+      if (!isLarge || (!this.#hasJsonValues && column.hasBigints())) continue;
+      const cause = `the total of ${shown(spec.sum[at])} lies beyond ±(2^53 − 1), and a number would round it`;
+      throw invalid(`sum: ${cause}; narrow the range, or store bigints with values: 'structured'`);
+    }
   }
 
   #resultOf(totals: GroupTotals): object {
@@ -111,7 +126,7 @@ export class Aggregation extends Accumulation {
 /** Long integers of JSON are compared as bigints. Those that a program can have stored as numbers are given back as such. */
 function withJsonNumbers({ count, group, max, min, sum }: GroupTotals): GroupTotals {
   const asStored = (field: Field) => (typeof field === 'bigint' ? asReadFromJson(field) : field);
-  const sums = sum.map((total) => (Number.isSafeInteger(Number(total)) ? Number(total) : total));
+  const sums = sum.map((total) => (typeof total === 'bigint' ? asReadFromJson(total) : total));
   return { count, group: group.map(asStored), sum: sums, min: min.map(asStored), max: max.map(asStored) };
 }
 

@@ -187,7 +187,7 @@ type TotalsOf<Value, Sum, Min, Max> = { readonly count: number } & IfAsked<Sum, 
 
 /** Which totals `aggregate` gives beside the count. A list of paths gives an object with a total for each. */
 export interface TotalsOptions<Sum, Min, Max, By> {
-  /** Adds up the numbers at a path, and refuses any other field but null. A whole total that a number would round is a bigint. */
+  /** Adds up the numbers at a path, and refuses any other field but null. A whole total of numbers is refused if a number would round it. */
   readonly sum?: Sum;
   /** The lowest field; `null` if no entry has one. */
   readonly min?: Min;

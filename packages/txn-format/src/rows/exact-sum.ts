@@ -52,6 +52,10 @@ export class ExactSum {
     this.#bigints = (this.#bigints ?? 0n) + term;
   }
 
+  get hasBigints(): boolean {
+    return this.#bigints !== undefined;
+  }
+
   merge({ bigints, infinite, large, parts }: SumState): void {
     for (const part of parts) this.add(part);
     this.#large += BigInt(large);

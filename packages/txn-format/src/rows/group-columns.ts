@@ -96,6 +96,11 @@ export class SumColumn {
     return typeof sum === 'number' ? sum : sum.total();
   }
 
+  /** Whether a term of any group was a bigint. */
+  hasBigints(): boolean {
+    return this.#sums.some((sum) => typeof sum !== 'number' && sum.hasBigints);
+  }
+
   /** What `merge` takes, for each group. */
   cells(): unknown[] {
     return this.#sums.map((sum) => (typeof sum === 'number' ? sum : sum.cell()));
