@@ -323,3 +323,25 @@ test('conditions and totals, by keys and by an index', async () => {
   for (const line of ['count --where status', 'count --gt 1', 'scan a --by status']) await output(line, { code: 64 });
   expect(await bench.run('scan', '--where', 'a=1')).toBe(64);
 });
+
+test('values of Temporal are shown, taken back, compared and exported', async () => {
+  const shifts = (name: string) => transactions.client.collection(name, { values: 'structured' });
+  const textOf = (day: number) =>
+    `{ on: Temporal.PlainDate.from('2024-05-0${day}'), from: Temporal.PlainTime.from('0${day}:30:00'), pause: Temporal.Duration.from({ milliseconds: 1500 }) }`;
+  await shifts('shifts').createIndex('on', { on: 'on' });
+  for (const day of [1, 2]) await run('shifts', ['put', `day ${day}`, textOf(day), '--values', 'structured']);
+  const keys = (...args: string[]) => run('shifts', ['scan', '--keys-only', ...args]);
+  for (const where of [
+    'on>2024-05-01',
+    "from>=Temporal.PlainTime.from('02:00')",
+    "{ on: Temporal.PlainDate.from('2024-05-02') }",
+  ])
+    expect(await keys('--where', where)).toBe('day 2\n');
+  expect(await keys('--by', 'on', '--equals', '2024-05-02')).toBe('day 2\n');
+  expect(await run('shifts', ['aggregate', '--max', 'from'])).toContain('02:30:00');
+  for (const [name, flags] of Object.entries({ typedShifts: ['--typed'], storedShifts: [] })) {
+    await run(name, ['load', '-'], { input: await run('shifts', ['export', '-', ...flags]) });
+    const shown = await run(name, ['get', 'day 2'], { isTty: true });
+    expect(shown.replaceAll(/\s+/g, ' ').trim()).toBe(textOf(2));
+  }
+});

@@ -36,6 +36,23 @@ export const totals = await plain.aggregate({ sum: 'age' });
 export const groups = await plain.aggregate({ groupBy: 'age' });
 `;
 
+/** The library of these programs has no Temporal, whose values the package knows by their tags. */
+const times = `
+import { open } from 'flotilla';
+
+declare const hour: { readonly [Symbol.toStringTag]: 'Temporal.Duration' };
+declare const noon: { readonly [Symbol.toStringTag]: 'Temporal.Instant' };
+const db = await open('./data', { timeoutMs: hour, archive: { url: './archive', keep: hour } });
+await db.collection('notes').put('a', 1, { ttlMs: hour, timeoutMs: hour });
+await db.collection('notes').touch('a', hour);
+await db.queue('mails').add(1, { at: noon, keepIdMs: hour });
+await db.locks.acquire('a', { ttlMs: hour, timeoutMs: hour });
+await db.snapshot({ at: noon, timeoutMs: hour });
+// @ts-expect-error
+await db.get('a', { timeoutMs: noon });
+await db.close({ timeoutMs: hour });
+`;
+
 const routes = `
 import type { HttpServerOptions } from 'flotilla/server';
 
@@ -76,6 +93,7 @@ export async function checkTypes(project: InstalledProject): Promise<string | un
   await project.write('types/entries.mts', imports.join(''));
   await project.write('types/program.mts', program);
   await project.write('types/handles.mts', handles);
+  await project.write('types/times.mts', times);
   await project.write('types/routes.mts', routes);
   await project.write('types/common.cts', commonModule);
   const own = fileURLToPath(new URL('../../../../node_modules/typescript/bin/tsc', import.meta.url));

@@ -121,7 +121,9 @@ async function printTotals(
 /** As `--where` takes a field back. A string has quotes only if it would be taken for something else. */
 function cellOf(field: Field): string {
   if (typeof field !== 'string') return textOfField(field);
-  return /^(?:$|["'\s]|(?:null|true|false|-?[\d.]+(?:n|e[+-]?\d+)?|0x[\da-f]*|Date\(.*\))$)|\s$/i.test(field)
+  return /^(?:$|["'\s]|(?:null|true|false|-?[\d.]+(?:n|e[+-]?\d+)?|0x[\da-f]*|(?:Date|Temporal\.\w+\.from)\(.*\))$)|\s$/i.test(
+    field,
+  )
     ? textOfField(field)
     : field;
 }
