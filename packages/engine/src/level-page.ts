@@ -28,7 +28,7 @@ export interface Page {
 
 /** What `readPage` uses of classic-level, and what the simulated twin imitates. */
 export interface PageSource {
-  iterator(options: PageOptions & { readonly signal: StopSignal }): LevelIterator;
+  iterator(options: PageOptions & { readonly signal: StopSignal; readonly valueEncoding?: string }): LevelIterator;
 }
 
 /** An iterator of classic-level. */
@@ -58,7 +58,8 @@ const bytesPerPair = 96;
 /** Reads up to `size` pairs, under a snapshot of LevelDB that lasts until the promise is settled. Rejects if LevelDB has left anything out. */
 export async function readPage(source: PageSource, options: PageOptions, size: number): Promise<Page> {
   const signal = new StopSignal();
-  const iterator = source.iterator({ ...options, signal });
+  // The addon makes an empty value even where none is wanted, and an empty text costs far less than a Buffer.
+  const iterator = source.iterator({ ...options, signal, ...(options.values === false && { valueEncoding: 'utf8' }) });
   try {
     const pairs = await iterator.nextv(size);
     const bytes = pairs.reduce((sum, pair) => sum + pair[0].length + (pair[1]?.length ?? 0), 0);
