@@ -458,7 +458,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     const read = async () => {
       const { totals } = aggregation;
       // Nearby replicas have no pushdown scans, but can count.
-      if (totals.isCount && goesNearby(deps, limits.maxStaleMs))
+      if (totals.isCount && totals.where === undefined && goesNearby(deps, limits.maxStaleMs))
         totals.addCount(
           await visitEntries(deps, stored, false, limits, nearbyReaderOf(deps, this.#shape.prefix, limits)),
         );

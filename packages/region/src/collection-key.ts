@@ -54,6 +54,11 @@ export function isEntryKey(key: Uint8Array): boolean {
   return (letter === entryLetter || letter === indexLetter) && isReservedKey(key);
 }
 
+/** Whether a transactional key is a record of a collection's indexes, such as a row. */
+export function isIndexKey(key: Uint8Array): boolean {
+  return key[reservedStart.length] === indexLetter && isReservedKey(key);
+}
+
 /** The prefix of a collection's entries. */
 export function collectionPrefix(name: string): Uint8Array {
   return keyOfName(entryLetter, name, nameEnd);

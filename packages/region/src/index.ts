@@ -13,6 +13,7 @@ export {
   indexOfRow,
   indexRowsPrefix,
   isEntryKey,
+  isIndexKey,
   isReservedKey,
   isReservedRange,
   lockNameOfFence,

@@ -16,7 +16,7 @@ export interface ByteRange {
   readonly isReverse: boolean;
   /** Leaves the values out. */
   readonly keysOnly?: boolean | undefined;
-  /** For entries: only those that meet this condition. */
+  /** Only the entries that meet this condition, or the rows of an index that do not fail this `RowCondition`. */
   readonly where?: Condition | undefined;
   /** For rows of an index: the caller will get their entries next, and the collection's catalog. */
   readonly withEntries?: boolean | undefined;

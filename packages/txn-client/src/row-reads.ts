@@ -31,14 +31,14 @@ export async function addRange(
   for (const pages = reader.totalPages(range, { totals }, time); !pages.isDone;) await pages.next();
 }
 
-/** Counts the rows of a range that have no expiry. The others go to `onExpiring`, a page at a time. */
+/** Counts the rows of a range that have no expiry, and meet its `where`. Those that only their entries decide go to `onExpiring`, a page at a time. */
 export async function countLasting(
   reader: SnapshotReader,
-  range: ByteRange,
+  { where, ...range }: ByteRange,
   time: TimeOfStep,
   onExpiring: (rows: readonly BytePair[]) => Promise<void>,
 ): Promise<number> {
-  const totals = new Totals(countOnly);
+  const totals = new Totals(countOnly, where);
   for (const pages = reader.totalPages(range, { totals, returnsExpiring: true }, time); !pages.isDone;) {
     const expiring = await pages.next();
     if (expiring.length > 0) await onExpiring(expiring);

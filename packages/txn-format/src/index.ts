@@ -72,6 +72,7 @@ export {
   type StoredPair,
 } from './indexes/index-rows.ts';
 export { addChangedRows, type ChangedRows, type RowChange } from './indexes/row-changes.ts';
+export { type RowCondition, rowConditionOf, rowFieldsReaderOf } from './indexes/row-condition.ts';
 export { type RowRange, RowSelection } from './indexes/row-selection.ts';
 export { targetsOfRows } from './indexes/row-targets.ts';
 export { isDisplacedTime, type RowTraits, unnotedTraitsOf } from './indexes/row-traits.ts';

@@ -16,16 +16,17 @@ import { indexCalls } from '../observed-calls.ts';
 import type { Accumulation } from '../rows/accumulation.ts';
 import { Aggregation, aggregateOptions } from '../rows/aggregation.ts';
 import { isListing, Listing, listingOptions } from '../rows/listing.ts';
-import { aggregateKeys, selectedPairs } from '../rows/selected-reads.ts';
+import { aggregateKeys } from '../rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from '../rows/where.ts';
 import { derivedRows, isAnsweredByRows, isTooLargeToRead } from './former-rows.ts';
-import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
+import type { EntryDecoder, FoundEntry } from './found-entry.ts';
 import type { IndexLookups, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
 import { isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
 import { checkedFields } from './index-row.ts';
 import { ownRowsOf } from './own-rows.ts';
 import { type FoundRow, likelyPartOf, rowPages } from './row-pages.ts';
+import { RowReading } from './row-reading.ts';
 import type { KnownIndex, Lookup } from './unique-lookup.ts';
 
 /** Where the lookups of an index read. */
@@ -45,15 +46,6 @@ export interface LookupSource {
   ) => Promise<Lookup | undefined> | undefined;
   /** Admits a lookup that is a call of its own, and no step of a transaction or a snapshot. */
   readonly admit?: <Result>(limits: ReadOptions, weight: number, work: () => Promise<Result>) => Promise<Result>;
-}
-
-/** What one lookup needs to get from rows to their entries. */
-interface RowReading {
-  readonly reader: PairReader;
-  readonly rows: IndexRows;
-  readonly selection: RowSelection;
-  readonly shape: EntryDecoder;
-  readonly selector?: Selector | undefined;
 }
 
 /** The rows that a call's bounds select in its snapshot. `fields` are the whole first fields that all of them have. */
@@ -118,30 +110,6 @@ function readyIndexIn(catalog: BytePair | undefined, collection: string, name: s
   throw invalid(`collection ${shown(collection)} has no index ${shown(name)}${others}`);
 }
 
-/** The entries that rows give, in the order of the rows. Each is checked and decoded when the caller takes it. */
-async function entriesOfRows(
-  { reader, rows, selection, selector, shape }: RowReading,
-  found: readonly FoundRow[],
-): Promise<Generator<FoundEntry, undefined>> {
-  const open = found.filter((row) => !selection.isRepeat(row));
-  const keys = open.map(({ value }) => rows.entryKeyOf(value));
-  const pairs =
-    keys.length === 0 ? [] : await (selector ? selectedPairs(reader, keys, selector) : reader.readPairs(keys));
-  return entriesGivenBy(open, pairs, selection, shape);
-}
-
-function* entriesGivenBy(
-  found: readonly FoundRow[],
-  pairs: readonly (BytePair | undefined)[],
-  selection: RowSelection,
-  shape: EntryDecoder,
-): Generator<FoundEntry, undefined> {
-  for (let at = 0; at < found.length; at += 1) {
-    const entry = entryGivenBy(found[at] as FoundRow, pairs[at], selection, shape);
-    if (entry !== undefined) yield entry;
-  }
-}
-
 /** The first items, as many as the budget has left. */
 function* within<Item>(budget: { left: number }, items: Iterable<Item>): Generator<Item> {
   for (const item of items) {
@@ -157,7 +125,7 @@ async function uniqueEntry(reader: PairReader, rows: IndexRows, shape: EntryDeco
   const places = rows.fits({ key }) ? rows.placesOf({ key, variant: rows.variantOf(fields) }) : [];
   const found = places.length === 0 ? [] : (await reader.readPairs(places)).filter((row) => row !== undefined);
   const selection = new RowSelection(rows, { start: key, end: prefixEnd(key), isReverse: false }, fields);
-  return (await entriesOfRows({ reader, rows, selection, shape }, found)).next().value;
+  return (await new RowReading(reader, selection, shape).entriesOf(found)).next().value;
 }
 
 /** The first scan of a lookup that gives up to `limit` entries. With a selector no entry comes with its row, since it may not be wanted. */
@@ -257,37 +225,43 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
   ): Promise<void> {
     const { totals } = accumulation;
     const selection = new RowSelection(rows, range, fields);
-    const reading = { reader, rows, selection, selector, shape: this.#shape };
+    const reading = new RowReading(reader, selection, this.#shape, selector);
+    const { where } = reading;
+    const isCount = totals.isCount && reading.isDecidedByRows;
     const addDoubtful = async (doubtful: readonly FoundRow[]) => {
       for (let from = 0; from < doubtful.length; from += maxPageRows) {
-        for (const pair of await entriesOfRows(reading, doubtful.slice(from, from + maxPageRows)))
-          accumulation.add(pair);
+        for (const pair of await reading.entriesOf(doubtful.slice(from, from + maxPageRows))) accumulation.add(pair);
       }
     };
     const own = range.derived ?? ownRowsOf(reader.ownWrites, rows);
     const addPart = async (part: RowRange, rest: StoredRange) => {
-      const needsRows = !totals.isCount || !selection.trustsLastingRows || range.inspect || own || part.pieces;
-      for await (const page of rowPages(reader, rows, part, { rest, first: countedPerPage, most: countedPerPage })) {
+      const needsRows = !isCount || !selection.trustsLastingRows || range.inspect || own || part.pieces;
+      for await (const page of rowPages(reader, rows, part, {
+        rest,
+        where,
+        first: countedPerPage,
+        most: countedPerPage,
+      })) {
         range.inspect?.(page);
-        const certain = page.filter((row) => selection.isCertain(row));
-        if (totals.isCount) totals.addCount(certain.length);
+        const { certain, doubtful } = reading.divide(page);
+        if (isCount) totals.addCount(certain.length);
         else
           await aggregateKeys(
             reader,
             certain.map(({ value }) => rows.entryKeyOf(value)),
             accumulation,
           );
-        if (certain.length < page.length) await addDoubtful(page.filter((row) => !selection.isCertain(row)));
+        await addDoubtful(doubtful);
         // The first page has come with the snapshot, and mostly is all. The stores count the rest.
         const last = page[countedPerPage - 1];
         if (needsRows || last === undefined || reader.countLasting === undefined) continue;
-        const counted = await reader.countLasting({ ...rest, start: successorOf(last.key) }, addDoubtful);
+        const counted = await reader.countLasting({ ...rest, start: successorOf(last.key), where }, addDoubtful);
         totals.addCount(counted);
         break;
       }
     };
     const { end, isReverse, pieces, start } = range;
-    const exact = totals.isCount && own === undefined ? pieces?.find((one) => one.isExact && one.isLikely) : undefined;
+    const exact = isCount && own === undefined ? pieces?.find((one) => one.isExact && one.isLikely) : undefined;
     if (exact === undefined) return addPart(range, { start, end, isReverse });
     // The stores can count that piece by themselves.
     const rest = { ...overlapOf(range, exact), isReverse };
@@ -352,15 +326,21 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     });
   }
 
-  /** The rows of `rest` that give entries. Without a selector, the entry of a row that is certain is not read. */
+  /** The rows of `rest` that give entries. The entry of a row that decides the condition, and is certain, is not read. */
   async *#givingRows({ fields, range, reader, rows }: OpenRange, rest: StoredRange, selector: Selector | undefined) {
-    const selection = new RowSelection(rows, range, fields);
-    const reading = { reader, rows, selection, selector, shape: this.#shape };
-    for await (const page of rowPages(reader, rows, range, { rest, first: countedPerPage, most: countedPerPage })) {
-      if (selector === undefined && page.every((row) => selection.isCertain(row))) yield page;
+    const reading = new RowReading(reader, new RowSelection(rows, range, fields), this.#shape, selector);
+    const { isDecidedByRows, where } = reading;
+    for await (const page of rowPages(reader, rows, range, {
+      rest,
+      where,
+      first: countedPerPage,
+      most: countedPerPage,
+    })) {
+      const { certain, doubtful } = reading.divide(page);
+      if (isDecidedByRows && doubtful.length === 0) yield certain;
       else
         for (let from = 0; from < page.length; from += maxPageRows)
-          yield (await entriesOfRows(reading, page.slice(from, from + maxPageRows))).map(({ rowKey }) => ({
+          yield (await reading.entriesOf(page.slice(from, from + maxPageRows))).map(({ rowKey }) => ({
             key: rowKey,
           }));
     }
@@ -587,14 +567,15 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     if (limit === 0) return;
     const budget = { left: limit };
     const first = scanForEntries(rest, limit, selector);
-    const reading = { reader, rows, selection: new RowSelection(rows, range, fields), selector, shape: this.#shape };
+    const reading = new RowReading(reader, new RowSelection(rows, range, fields), this.#shape, selector);
     for await (const page of rowPages(reader, rows, range, {
       rest: first.range,
+      where: reading.where,
       first: first.pairs,
       most: maxPageRows,
     })) {
       range.inspect?.(page);
-      yield within(budget, await entriesOfRows(reading, page));
+      yield within(budget, await reading.entriesOf(page));
       if (budget.left === 0) return;
     }
   }

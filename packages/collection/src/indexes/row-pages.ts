@@ -1,7 +1,7 @@
 // Reads the rows of a lookup, a page at a time.
 import { compareKeys, successorOf } from '@flotilla/region';
 import type { BytePair, PairReader } from '@flotilla/txn-client';
-import type { IndexRows } from '@flotilla/txn-format';
+import type { Condition, IndexRows } from '@flotilla/txn-format';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { isEmptySpan, isWithin, overlapOf } from '../entries/part-bounds.ts';
 import type { RowRange } from './index-range.ts';
@@ -15,18 +15,20 @@ interface Reading {
   readonly rest: StoredRange;
   readonly first: number;
   readonly most: number;
+  /** The stores may leave out the rows that fail this `RowCondition`. */
+  readonly where?: Condition | undefined;
 }
 
 /** The size of a page while no row is wanted. */
 const skippedPerPage = 1_024;
 
-/** The stored pairs of a range, in pages of `first` pairs and then of more, up to `most`. */
-export async function* pagesOf(reader: PairReader, range: StoredRange, first: number, most: number) {
+/** The stored pairs of a range, in pages of `first` pairs and then of more, up to `most`. The first page may have come with the snapshot, so `where` applies only to the others. */
+export async function* pagesOf(reader: PairReader, range: StoredRange, first: number, most: number, where?: Condition) {
   let rest: StoredRange | undefined = range;
   for (let size = first; rest !== undefined; size = Math.min(4 * size, most)) {
     const page: readonly BytePair[] = await reader.readPage(rest, size);
     yield page;
-    rest = behind(rest, page[size - 1]);
+    rest = behind({ ...rest, where }, page[size - 1]);
   }
 }
 
@@ -49,8 +51,9 @@ export function rowPages(
 }
 
 function storedPages(reader: PairReader, range: RowRange, reading: Reading): AsyncGenerator<readonly FoundRow[]> {
-  const { first, most, rest } = reading;
-  return range.pieces === undefined ? pagesOf(reader, rest, first, most) : pagesOfPieces(reader, range, reading);
+  const { first, most, rest, where } = reading;
+  if (range.pieces !== undefined) return pagesOfPieces(reader, range, reading);
+  return pagesOf(reader, rest, first, most, range.inspect === undefined ? where : undefined);
 }
 
 /** Most pieces are empty. Their first pages are asked for together, and so share a request. */

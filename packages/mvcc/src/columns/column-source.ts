@@ -1,10 +1,12 @@
 // What a column holds of each entry. A source does not depend on the arguments of a query, so other arguments find the same columns.
+import { isIndexKey } from '@flotilla/region';
 import {
   comparedContent,
   contentStartOf,
   type Grouping,
   groupReaderOf,
   hasOrdinaryYear,
+  rowFieldsReaderOf,
   timeOfField,
   valueReaders,
 } from '@flotilla/txn-format';
@@ -35,6 +37,7 @@ export class RowReader {
   /** Whether a cell needs more of an entry than its key. */
   readonly needsValues: boolean;
   readonly #readers: readonly CellReader[];
+  #rowFieldsOf: ((rowKey: Uint8Array) => unknown[]) | undefined;
 
   constructor(sources: readonly ColumnSource[]) {
     this.sources = sources;
@@ -44,9 +47,16 @@ export class RowReader {
   }
 
   cellsOf(key: Uint8Array, stored: Uint8Array): unknown[] {
-    const value = this.needsValues ? comparedContent(stored, contentStartOf(stored)) : null;
+    const value = this.needsValues ? this.#valueOf(key, stored) : null;
     // A value that cannot be decoded meets no condition, not even a negated one.
     return this.#readers.map((read) => (value === undefined ? unusual : read(key, value)));
+  }
+
+  /** The value of an index's row is the list of its fields. One that the row does not tell is a symbol, and so an unusual cell. */
+  #valueOf(key: Uint8Array, stored: Uint8Array): unknown {
+    if (!isIndexKey(key)) return comparedContent(stored, contentStartOf(stored));
+    this.#rowFieldsOf ??= rowFieldsReaderOf(this.sources.flatMap((source) => ('path' in source ? source.path : [])));
+    return this.#rowFieldsOf(key);
   }
 }
 

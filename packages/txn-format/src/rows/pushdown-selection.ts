@@ -1,4 +1,6 @@
+import { isIndexKey } from '@flotilla/region';
 import { expiryOf } from '../entry-value.ts';
+import { type RowTest, rowTestOfKeys } from '../indexes/row-condition.ts';
 import type { Condition } from './condition.ts';
 import { matcherOf } from './matcher.ts';
 import type { Totals } from './totals.ts';
@@ -8,7 +10,7 @@ export type RowOrder =
   | { readonly where: Condition | undefined; readonly totals?: undefined; readonly returnsExpiring?: undefined }
   | {
       readonly totals: Totals;
-      /** The pairs that have an expiry are returned, and not added. */
+      /** For a count of an index's rows: those that have an expiry, or do not tell a field of the condition, are returned and not counted. */
       readonly returnsExpiring?: boolean | undefined;
     };
 
@@ -22,6 +24,7 @@ export class PushdownSelection {
   /** The pairs that `takes` was asked about. */
   examined = 0;
   readonly #matches: ((stored: Uint8Array) => boolean) | undefined;
+  #rowTest: RowTest | undefined;
 
   constructor(order: RowOrder) {
     this.where = order.totals === undefined ? order.where : order.totals.where;
@@ -44,9 +47,20 @@ export class PushdownSelection {
   /** Whether a pair is to be returned. If not, it may have been added to the totals. @throws {RowWorkError} at a limit of those. */
   takes(key: Uint8Array, stored: Uint8Array): boolean {
     this.examined += 1;
+    if (this.where !== undefined && isIndexKey(key)) return this.#takesRow(this.where, key, stored);
     if (this.totals === undefined || (this.returnsExpiring && expiryOf(stored) !== undefined))
       return this.#matches?.(stored) !== false;
     this.totals.add(key, stored);
+    return false;
+  }
+
+  /** A row of an index is decided by its key. */
+  #takesRow(where: Condition, key: Uint8Array, stored: Uint8Array): boolean {
+    this.#rowTest ??= rowTestOfKeys(where);
+    const meets = this.#rowTest(key);
+    if (meets === false || this.totals === undefined) return meets !== false;
+    if (meets === undefined || expiryOf(stored) !== undefined) return this.returnsExpiring;
+    this.totals.addCount(1);
     return false;
   }
 }

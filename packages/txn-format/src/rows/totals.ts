@@ -100,9 +100,10 @@ export class Totals {
     this.#addValue = this.adderOf(valueReaders);
   }
 
-  /** Whether the number of entries is all that is needed, so that `addCount` serves. */
+  /** Whether the number of entries that meet the condition is all that is needed, so that `addCount` serves. */
   get isCount(): boolean {
-    return !this.needsKeys && !this.needsValues;
+    const { best, groupBy, max, min, sum } = this.spec;
+    return best === undefined && groupBy.length + sum.length + min.length + max.length === 0;
   }
 
   /** The entries in all groups. */
