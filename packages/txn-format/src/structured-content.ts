@@ -4,30 +4,51 @@
 // once that the cluster has to allow the value, and release 0.8, which would read tag 27 as an Error, refuses the value as a whole.
 
 import { copyToOwnBuffer, viewInThisRealm } from '@flotilla/runtime';
-import { type DecodeOptions, Token, Tokenizer, Type } from 'cborg';
-import { decode, encode, TAG_DATE_EPOCH, uint8ArrayEncoder } from 'cborg/extended';
+import { type DecodeOptions, decode, Token, Tokenizer, Type } from 'cborg';
+import * as extended from 'cborg/extended';
 import { keptTemporalNameOf, temporalDecoders, temporalTokens } from './temporal-tags.ts';
 
 /** The first bytes of a structured value. */
 export const structuredMark: Uint8Array = Uint8Array.of(0xd9, 0xd9, 0xf7);
 
-const decoding: DecodeOptions = {
-  allowBigInt: true,
-  allowUndefined: true,
-  allowNaN: true,
-  allowInfinity: true,
-  tags: { ...temporalDecoders, [TAG_DATE_EPOCH]: (seconds) => dateOfSeconds(seconds() as number) },
+/** The `decode` of `cborg/extended` would merge its table of tags with this one for each value, which takes longer than the decoding. */
+const tags: NonNullable<DecodeOptions['tags']> = {
+  ...temporalDecoders,
+  [extended.TAG_DATE_EPOCH]: (seconds) => dateOfSeconds(seconds() as number),
+  [extended.TAG_BIGINT_POS]: extended.bigIntDecoder,
+  [extended.TAG_BIGINT_NEG]: extended.bigNegIntDecoder,
+  [extended.TAG_REGEXP]: extended.regExpDecoder,
+  [extended.TAG_SET]: extended.setDecoder,
+  [extended.TAG_MAP]: extended.mapDecoder,
+  [extended.TAG_UINT8_ARRAY]: extended.uint8ArrayDecoder,
+  [extended.TAG_UINT8_CLAMPED_ARRAY]: extended.uint8ClampedArrayDecoder,
+  [extended.TAG_INT8_ARRAY]: extended.int8ArrayDecoder,
+  [extended.TAG_UINT16_ARRAY_LE]: extended.uint16ArrayDecoder,
+  [extended.TAG_UINT32_ARRAY_LE]: extended.uint32ArrayDecoder,
+  [extended.TAG_BIGUINT64_ARRAY_LE]: extended.bigUint64ArrayDecoder,
+  [extended.TAG_INT16_ARRAY_LE]: extended.int16ArrayDecoder,
+  [extended.TAG_INT32_ARRAY_LE]: extended.int32ArrayDecoder,
+  [extended.TAG_BIGINT64_ARRAY_LE]: extended.bigInt64ArrayDecoder,
+  [extended.TAG_FLOAT32_ARRAY_LE]: extended.float32ArrayDecoder,
+  [extended.TAG_FLOAT64_ARRAY_LE]: extended.float64ArrayDecoder,
 };
 
-function encodeBytes(bytes: Uint8Array): ReturnType<typeof uint8ArrayEncoder> | Token {
-  return Buffer.isBuffer(bytes) ? new Token(Type.bytes, bytes) : uint8ArrayEncoder(bytes);
+const tokenizing: DecodeOptions = { allowBigInt: true, allowUndefined: true, allowNaN: true, allowInfinity: true };
+
+function encodeBytes(bytes: Uint8Array): ReturnType<typeof extended.uint8ArrayEncoder> | Token {
+  return Buffer.isBuffer(bytes) ? new Token(Type.bytes, bytes) : extended.uint8ArrayEncoder(bytes);
 }
 
-/** Gives byte strings as Buffers of their own. */
+/** Gives byte strings as Buffers of their own, but for the digits of a bigint, which nobody keeps. */
 class BufferTokenizer extends Tokenizer {
+  #isInBigint = false;
+
   override next(): Token {
     const token = super.next();
-    return token.type === Type.bytes ? new Token(Type.bytes, copyToOwnBuffer(token.value), token.encodedLength) : token;
+    const isKept = token.type === Type.bytes && !this.#isInBigint;
+    this.#isInBigint =
+      token.type === Type.tag && (token.value === extended.TAG_BIGINT_POS || token.value === extended.TAG_BIGINT_NEG);
+    return isKept ? new Token(Type.bytes, copyToOwnBuffer(token.value), token.encodedLength) : token;
   }
 }
 
@@ -57,12 +78,12 @@ export function structuredContent(value: unknown): Uint8Array {
     marks = [structuredMark, structuredMark];
     return temporalTokens(name, object);
   };
-  const cbor = encode(value, { typeEncoders: { Uint8Array: encodeBytes, Object: encodeObject } });
+  const cbor = extended.encode(value, { typeEncoders: { Uint8Array: encodeBytes, Object: encodeObject } });
   return Buffer.concat([...marks, cbor]);
 }
 
 /** The value in content for which `isStructured` holds. @throws {Error} for malformed CBOR. */
 export function decodeStructured(content: Uint8Array): unknown {
   const cbor = content.subarray(structuredMark.length * (isTemporalFormat(content) ? 2 : 1));
-  return decode(viewInThisRealm(cbor), { ...decoding, tokenizer: new BufferTokenizer(cbor, decoding) });
+  return decode(viewInThisRealm(cbor), { tags, tokenizer: new BufferTokenizer(cbor, tokenizing) });
 }
