@@ -18,6 +18,7 @@ describe.each([databases[0], databases[2]] as typeof databases)('%s', (_name, ma
     /** A call that passes all rows examines them, the catalog, and the entries that it reads. */
     const measured = async <Result>(call: () => Promise<Result>) => {
       let result: Result | undefined;
+      traces.take();
       await traces.request(async () => {
         result = await call();
       });
@@ -57,7 +58,7 @@ test('a condition selects the same entries by the rows of an index as by the key
   const db = closedAfterTest(await open(':memory:'));
   const noon = Date.parse('2026-05-01T12:00Z');
   const inJson = [5, 5.5, 2 ** 60, noon, true, 'Ab', 'ab', 'a\u{fffd}', '2026-05-01T12:00Z', '2026-05-01T14:00+02:00'];
-  const beyondJson = [5n, 2n ** 60n + 1n, new Date(noon), Buffer.of(0, 1)];
+  const beyondJson = [5n, 2n ** 60n + 1n, new Date(noon), new Date(noon + 1)];
   const limit = fc.constantFrom<unknown>(...inJson, ...beyondJson, 'a\ud800');
   const field = fc.oneof(
     limit,
@@ -77,9 +78,8 @@ test('a condition selects the same entries by the rows of an index as by the key
   const cases = fc
     .tuple(fc.boolean(), fc.constantFrom('descending', 'ignoreCase', 'each', 'nulls'))
     .chain(([isJson, option]) => {
-      const own = isJson ? ['a\ud800'] : [...beyondJson, Number.NaN];
+      const own = isJson ? ['a\ud800'] : [...beyondJson, Number.NaN, Buffer.of(0, 1)];
       const stored = fc.constantFrom<unknown>(...inJson, ...own, null, undefined, { no: 'order' });
-      // Only an index that is built later meets arrays in a field without `each`.
       const value = fc.record({ first: stored, second: fc.oneof(stored, fc.constant([5, 'ab'])), other: stored });
       return fc.record({
         isJson: fc.constant(isJson),
@@ -92,7 +92,7 @@ test('a condition selects the same entries by the rows of an index as by the key
   const property = fc.asyncProperty(cases, async ({ conditions, isJson, option, values }) => {
     const rows = db.collection<unknown>(`rows${runs++}`, { values: isJson ? 'json' : ('structured' as 'json') });
     if (option === 'each') for (const [value] of values) if (isPlainObject(value.second)) value.second = [];
-    const hasArrays = option === 'each' || option === 'nulls';
+    const hasArrays = option === 'each';
     await db.transaction(async (tx) => {
       for (const [at, [value, expires]] of values.entries()) {
         const fields = Object.entries(value).filter(
