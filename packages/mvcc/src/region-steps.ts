@@ -59,7 +59,8 @@ const safePointUnknown = errorpb.Error.create({
   serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'safe point unknown' }),
 });
 
-const callerHasGone = errorpb.Error.create({
+/** The refusal of a request that nobody waits for any more. */
+export const callerHasGone = errorpb.Error.create({
   message: 'the request has waited for its keys for longer than its caller does',
   serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'deadline is exceeded' }),
 });
@@ -204,7 +205,7 @@ export class RegionSteps {
     const held = types.isPromise(latched) ? await latched : latched;
     let settled: Promise<void> | undefined;
     try {
-      if (queuedAtMs !== undefined && this.#hasCallerGone(context, queuedAtMs)) return refuse(callerHasGone);
+      if (queuedAtMs !== undefined && this.hasCallerGone(context, queuedAtMs)) return refuse(callerHasGone);
       const readying = change.whenLatched?.(held);
       const obstacle = readying && (await readying);
       if (obstacle !== undefined) return refuse(obstacle);
@@ -306,7 +307,7 @@ export class RegionSteps {
   }
 
   /** A queue of steps whose callers have given up would keep those who still wait from being served in time. */
-  #hasCallerGone({ maxExecutionDurationMs = 0 }: kvrpcpb.Context, queuedAtMs: number): boolean {
+  hasCallerGone({ maxExecutionDurationMs = 0 }: kvrpcpb.Context, queuedAtMs: number): boolean {
     return maxExecutionDurationMs > 0 && this.runtime.clock.monotonicMs() - queuedAtMs > maxExecutionDurationMs;
   }
 

@@ -15,7 +15,8 @@ import { collectedError, lockedError, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import type { RequestScope } from '../request-scope.ts';
 import type { ShortcutHits } from '../transaction-stats.ts';
-import type { RowPlan, RowWrite, StepRows } from './step-rows.ts';
+import type { RowPlan, RowWrite } from './step-rows.ts';
+import type { LeaderFacts } from './step-timestamps.ts';
 
 /** A write to one entry of a collection. */
 export interface EntryWrite {
@@ -53,17 +54,9 @@ export function removalOf(key: Uint8Array, rule: Rule, schemaVersion?: bigint, r
 }
 
 /** What the leader knows when it decides a step. */
-export interface StepFacts {
-  readonly nowMs: number;
-  readonly maxReadTs: bigint;
-  /** Whether the store has no scheduler. Every stored commit then counts as a timestamp that was given out. */
-  readonly isAlone: boolean;
+export interface StepFacts extends LeaderFacts {
   /** A write that began up to this timestamp may have been applied before. */
   readonly mayBeAppliedUpTo: bigint;
-  /** Whether a commit may be computed from `maxReadTs` and this timestamp. */
-  readonly mayCompute: (from: bigint) => boolean;
-  /** Gives the planner of the step's rows, which is always the same. */
-  readonly rows: () => StepRows;
   readonly hits: ShortcutHits;
   /** Answers a write of whose keys a reservation keeps one, so that the step's other writes go on. */
   readonly setAside:

@@ -2,23 +2,27 @@ import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert, noteWait } from '@flotilla/runtime';
 import { expiryRule, laterOf, leaderTimestamp, ruleOf } from '@flotilla/txn-format';
+import { GroupCommit, type GroupedWrite, maxGroupBytes } from '../group-commit.ts';
 import { retryableError, takenError } from '../key-error.ts';
 import type { HeldKeys } from '../latches.ts';
 import type { KeyRecords } from '../records/key-records.ts';
-import { contextOf, type RegionSteps } from '../region-steps.ts';
+import { callerHasGone, contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
 import type { Writer } from '../reservations/key-reservations.ts';
 import { EntryStep, type EntryWrite, removalOf } from './entry-step.ts';
 import { StepRows } from './step-rows.ts';
-import { fetchTimestamps, mayComputeIn, noTimestamps } from './step-timestamps.ts';
+import { fetchTimestamps, leaderFactsOf, noTimestamps } from './step-timestamps.ts';
 
 type Response = kvrpcpb.WriteEntryResponse;
 
-interface Pending extends EntryWrite {
-  /** The context of the write's own request. */
-  readonly context?: kvrpcpb.Context | undefined;
-  readonly bytes: number;
+interface Pending extends EntryWrite, GroupedWrite {
+  readonly context: kvrpcpb.Context;
+  readonly addsData: boolean;
+  /** When the write came, by the monotonic clock. */
+  readonly sinceMs: number;
+  /** Its names in the group commit, which are made when they are first needed. */
+  queueNames: readonly string[] | undefined;
   /** Whether `KeyReservations.retryBriefly` has sent the write. */
   readonly isBehindReservation?: boolean;
   readonly resolve: (response: Response | Promise<Response>) => void;
@@ -35,35 +39,33 @@ interface Batch {
   overrules?: boolean | undefined;
 }
 
-/** A batch of the writes of any callers. */
-interface Group extends Batch {
-  /** Whether the writes are repetitions. Those never share a step with first copies, since a step does not find its own commits. */
-  readonly isRepeated: boolean;
-  readonly writes: Pending[];
-  bytes: number;
-  /** Whether the group has its latches, and takes no more writes. */
-  isClosed: boolean;
-}
-
-const maxGroupBytes = 1024 * 1024;
-
 const { create } = kvrpcpb.WriteEntryResponse;
 
 /**
  * Commits single writes to entries of collections, each as a transaction of one step. The writes of one turn share a command. Those to a
- * key that is latched wait together and then share one too, so that a hot counter costs a round of raft for all its waiting callers.
+ * key that is latched go to the group commit.
  */
 export class EntryWriter {
   readonly #steps: RegionSteps;
   /** The writes of this turn, by region. */
-  readonly #gathering = new Map<string, Group>();
-  /** The writes that wait for a latch, by region and key. */
-  readonly #queues = new Map<string, Group>();
+  readonly #gathering = new Map<string, Pending[]>();
+  readonly #groups: GroupCommit<Pending>;
   /** The repetitions that are under way, by region and write. */
   readonly #repetitions = new Map<string, Promise<Response>>();
 
   constructor(steps: RegionSteps) {
     this.#steps = steps;
+    this.#groups = new GroupCommit(steps.limits, {
+      // Repetitions never share a step with first copies, since a step does not find its own commits.
+      namesOf: (write) =>
+        (write.queueNames ??= [`${groupNameOf(write.context, write.addsData)} ${write.isRepeated} ${write.name}`]),
+      before: ({ key }) => steps.latches.firstOf(key)?.released(),
+      run: (group) =>
+        this.#run(
+          group.filter((write) => !this.#refuseIfGone(write)),
+          'each',
+        ),
+    });
   }
 
   write(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
@@ -104,7 +106,8 @@ export class EntryWriter {
       const rule = ruleOf(request);
       const name = keyText(key);
       const write = {
-        context: request.context,
+        context: contextOf(request),
+        addsData,
         key,
         name,
         start,
@@ -115,21 +118,24 @@ export class EntryWriter {
         overrules,
         rule,
         bytes,
+        keyCount: 1,
+        sinceMs: this.#steps.runtime.clock.monotonicMs(),
+        queueNames: undefined,
         resolve,
         reject,
       };
-      this.#submit(contextOf(request), addsData, write);
+      this.#submit(write);
     });
   }
 
-  #submit(context: kvrpcpb.Context, addsData: boolean, write: Pending): void {
+  #submit(write: Pending): void {
     // After a change of leader, all open writes to a hot key are repeated. With a step for each, the later ones would time out and be repeated too.
     // A removal has no timestamp of its own, and so needs a step that fetches one too.
-    if (write.isRepeated || write.start === 0n) this.#enqueue(groupOf(context, addsData, write.isRepeated), [write]);
-    else this.#gather(context, addsData, write);
+    if (write.isRepeated || write.start === 0n) this.#groups.add([write]);
+    else this.#gather(write);
   }
 
-  #answer({ addsData, context }: Group, write: Pending, response: Response): void {
+  #answer(write: Pending, response: Response): void {
     const waits = response.regionError?.serverIsBusy?.claim !== undefined && !write.isBehindReservation;
     if (!waits) {
       write.resolve(response);
@@ -137,9 +143,9 @@ export class EntryWriter {
     }
     const again = () =>
       new Promise<Response>((resolve, reject) => {
-        this.#submit(context, addsData, { ...write, isBehindReservation: true, resolve, reject });
+        this.#submit({ ...write, isBehindReservation: true, resolve, reject });
       });
-    write.resolve(this.#steps.reservations.retryBriefly(response, write.context ?? context, again));
+    write.resolve(this.#steps.reservations.retryBriefly(response, write.context, again));
   }
 
   /**
@@ -167,110 +173,85 @@ export class EntryWriter {
     const { writesPerGroup } = this.#steps.limits;
     const responses: Response[] = [];
     for (let from = 0; from < keys.length && responses.at(-1)?.regionError === undefined; from += writesPerGroup) {
-      const group = groupOf(context, false);
+      const group: Pending[] = [];
+      const sinceMs = this.#steps.runtime.clock.monotonicMs();
+      const common = { context, sinceMs, addsData: false, bytes: 0, keyCount: 1, queueNames: undefined };
       const answers = keys.slice(from, from + writesPerGroup).map((key) => {
         return new Promise<Response>((resolve, reject) => {
-          group.writes.push({ ...removalOf(key, expiryRule), bytes: 0, resolve, reject });
+          group.push({ ...removalOf(key, expiryRule), ...common, resolve, reject });
         });
       });
-      void this.#run(group, true);
+      this.#runAtOnce(group, 'each');
       responses.push(...(await Promise.all(answers)));
     }
     return responses;
   }
 
-  #gather(context: kvrpcpb.Context, addsData: boolean, write: Pending): void {
-    const groupName = groupNameOf(context, addsData);
-    let group = this.#gathering.get(groupName);
-    if (group === undefined || !hasRoom(group, write, this.#steps)) {
-      const fresh = groupOf(context, addsData);
-      this.#gathering.set(groupName, fresh);
+  #gather(write: Pending): void {
+    const writes = this.#gathering.getOrInsertComputed(groupNameOf(write.context, write.addsData), (groupName) => {
+      const ofTurn: Pending[] = [];
       // Not `queueMicrotask`, which Jest's fake timers replace.
       void Promise.resolve().then(() => {
-        if (this.#gathering.get(groupName) === fresh) this.#gathering.delete(groupName);
-        this.#flush(fresh);
+        this.#gathering.delete(groupName);
+        this.#flush(ofTurn);
       });
-      group = fresh;
-    }
-    group.writes.push(write);
-    group.bytes += write.bytes;
+      return ofTurn;
+    });
+    writes.push(write);
   }
 
-  #flush(group: Group): void {
+  #flush(writes: readonly Pending[]): void {
     const names = new Set<string>();
     const free: Pending[] = [];
     const busy: Pending[] = [];
-    for (const write of group.writes) {
-      const isBusy = names.has(write.name) || this.#steps.latches.isHeld(write.name);
+    for (const write of writes) {
+      const isBusy = names.has(write.name) || this.#steps.latches.isHeld(write.name) || this.#groups.hasQueueFor(write);
       (isBusy ? busy : free).push(write);
       if (isBusy) noteWait(write.context);
       names.add(write.name);
     }
-    if (free.length > 0) void this.#run({ ...group, writes: free }, false);
-    this.#enqueue(group, busy);
+    while (free.length > 0) this.#runAtOnce(this.#groups.takeGroup(free), 'none');
+    this.#groups.add(busy);
   }
 
-  /**
-   * Each write joins the group that waits for its key. The others make one new group, as a step for each key would cost far more.
-   * Writes that a step has left over go ahead of those that came meanwhile, which could otherwise overtake them again and again.
-   */
-  #enqueue({ addsData, context, isRepeated }: Group, writes: readonly Pending[], areLeftOver = false): void {
-    if (writes.length === 0) return;
-    const groupName = groupNameOf(context, addsData);
-    const fresh = groupOf(context, addsData, isRepeated);
-    const queueNames: string[] = [];
-    const placed = new Map<Group, number>();
-    for (const write of writes) {
-      const queueName = `${groupName} ${isRepeated} ${write.name}`;
-      let queued = this.#queues.get(queueName);
-      if (queued === undefined || queued.isClosed || !hasRoom(queued, write, this.#steps)) {
-        queued = fresh;
-        this.#queues.set(queueName, fresh);
-        queueNames.push(queueName);
-      }
-      const at = areLeftOver ? (placed.get(queued) ?? 0) : queued.writes.length;
-      placed.set(queued, at + 1);
-      queued.writes.splice(at, 0, write);
-      queued.bytes += write.bytes;
-    }
-    if (queueNames.length === 0) return;
-    void this.#run(fresh, true).then(() => {
-      for (const queueName of queueNames) if (this.#queues.get(queueName) === fresh) this.#queues.delete(queueName);
-    });
+  #refuseIfGone({ context, resolve, sinceMs }: Pending): boolean {
+    const isGone = this.#steps.hasCallerGone(context, sinceMs);
+    if (isGone) resolve(create({ regionError: callerHasGone }));
+    return isGone;
   }
 
-  /** Runs a group's step and answers its writes. Never rejects. */
-  async #run(group: Group, needsTimestamps: boolean): Promise<void> {
-    const { writes } = group;
-    const close = (): void => {
-      group.isClosed = true;
-    };
+  #runAtOnce(writes: readonly Pending[], fetches: 'each' | 'none'): void {
+    void this.#run(writes, fetches).then((left) => this.#groups.add(left, true));
+  }
+
+  /** Runs a group's step, answers its writes, and resolves with the undecided ones. Never rejects. */
+  async #run(writes: readonly Pending[], fetches: 'each' | 'none'): Promise<Pending[]> {
+    if (writes.length === 0) return [];
+    const { addsData, context } = writes[0] as Pending;
+    const undecided: Pending[] = [];
     try {
-      const { regionError, responses } = await this.#step(group, needsTimestamps ? 'each' : 'none', close);
-      close();
-      const undecided: Pending[] = [];
+      const { regionError, responses } = await this.#step({ context, addsData, writes }, fetches);
       for (const [at, write] of writes.entries()) {
         const response = regionError === undefined ? responses[at] : create({ regionError });
         if (response === undefined) undecided.push(write);
         else if (Error.isError(response)) write.reject(response);
-        else this.#answer(group, write, response);
+        else this.#answer(write, response);
       }
-      this.#enqueue(group, undecided, true);
+      return undecided;
     } catch (error) {
-      close();
       for (const { reject } of writes) reject(error);
+      return [];
     }
   }
 
   /** Latches the keys, fetches a timestamp for each write, one for all or none, and decides. */
-  async #step(batch: Batch, fetches: 'each' | 'one' | 'none', onLatched?: () => void) {
+  async #step(batch: Batch, fetches: 'each' | 'one' | 'none') {
     const { addsData, writes } = batch;
     let timestamps: readonly bigint[] = [];
     let responses: (Response | Error | undefined)[] = [];
     let latched: HeldKeys;
     const whenLatched = (held: HeldKeys) => {
       latched = held;
-      onLatched?.();
       if (fetches === 'none') return undefined;
       // Readers wait from now on, since one that comes later may have a later timestamp than those that are fetched here.
       held.visibleFrom = 1n;
@@ -301,22 +282,14 @@ export class EntryWriter {
   ) {
     const { reservations, hits, knowledge, limits } = this.#steps;
     const memory = knowledge.memory(view);
-    const maxReadTs = this.#steps.maxReadTs.value;
     const mayBeAppliedUpTo = knowledge.mayBeAppliedUpTo(view);
-    const mayCompute = mayComputeIn(this.#steps, view);
     const setAside = reservations.hasAny(view.regionId) && !isPage ? this.#setAside.bind(this, context) : undefined;
-    let stepRows: StepRows | undefined;
-    const rows = (): StepRows => {
-      stepRows ??= new StepRows(scope, held, (isPage ? 2 : 1) * limits.rowBytesPerStep, view.meter);
-      return stepRows;
-    };
-    const nowMs = this.#steps.nowMs();
-    const isAlone = this.#steps.time === undefined;
-    const facts = { nowMs, maxReadTs, isAlone, mayBeAppliedUpTo, mayCompute, rows, hits, setAside };
+    const planner = () => new StepRows(scope, held, (isPage ? 2 : 1) * limits.rowBytesPerStep, view.meter);
+    const facts = Object.assign(leaderFactsOf(this.#steps, view, planner), { mayBeAppliedUpTo, hits, setAside });
     const step = new EntryStep(scope, facts);
     const decide = (write: EntryWrite, at: number) => {
       if (write.isRepeated) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, write.start);
-      if (timestamps.length === 0 && !mayCompute(write.calledAt)) return undefined;
+      if (timestamps.length === 0 && !facts.mayCompute(write.calledAt)) return undefined;
       const before = scope.changes.list.length;
       try {
         return step.decide(write, timestamps[at] ?? timestamps[0]);
@@ -348,14 +321,6 @@ export class EntryWriter {
   }
 }
 
-function groupOf(context: kvrpcpb.Context, addsData: boolean, isRepeated = false): Group {
-  return { context, addsData, isRepeated, writes: [], bytes: 0, isClosed: false };
-}
-
 function groupNameOf({ peer, regionEpoch, regionId }: kvrpcpb.Context, addsData: boolean): string {
   return `${regionId} ${regionEpoch?.version} ${peer?.id} ${addsData}`;
-}
-
-function hasRoom({ bytes, writes }: Group, write: Pending, { limits }: RegionSteps): boolean {
-  return writes.length < limits.writesPerGroup && bytes + write.bytes <= maxGroupBytes;
 }

@@ -6,7 +6,7 @@ import { assert } from '@flotilla/runtime';
 import { expiryOf, laterOf, maxTimestamp, patchStored, unpackPatches, withFixedExpiry } from '@flotilla/txn-format';
 import { commitTimestampOf } from '../commit-timestamp.ts';
 import { storedIn } from '../entries/entry-step.ts';
-import type { StepRows } from '../entries/step-rows.ts';
+import type { LeaderFacts } from '../entries/step-timestamps.ts';
 import { conflictError, lockedError, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import type { RequestScope } from '../request-scope.ts';
@@ -19,15 +19,7 @@ type Response = kvrpcpb.PrewriteResponse;
 export type PatchOutcome = Response | 'later' | 'alone';
 
 /** What the leader knows when it decides a step. */
-export interface PatchFacts {
-  readonly nowMs: number;
-  readonly maxReadTs: bigint;
-  /** Whether the store has no scheduler. Every stored commit then counts as a timestamp that was given out. */
-  readonly isAlone: boolean;
-  /** Whether a commit may be computed from `maxReadTs` and this timestamp. */
-  readonly mayCompute: (from: bigint) => boolean;
-  /** Gives the planner of the step's rows, which is always the same. */
-  readonly rows: () => StepRows;
+export interface PatchFacts extends LeaderFacts {
   /** Whether a reservation keeps one of these keys from the step. */
   readonly isReserved: (keys: readonly KeyRecords[]) => boolean;
   /** A timestamp of the scheduler beyond which all later writes of what the step's transactions have read will commit. */

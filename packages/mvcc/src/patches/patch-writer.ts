@@ -3,7 +3,8 @@ import { keyText } from '@flotilla/region';
 import { noteWait } from '@flotilla/runtime';
 import { laterOf } from '@flotilla/txn-format';
 import { StepRows } from '../entries/step-rows.ts';
-import { fetchTimestamps, mayComputeIn, noTimestamps } from '../entries/step-timestamps.ts';
+import { fetchTimestamps, leaderFactsOf, noTimestamps } from '../entries/step-timestamps.ts';
+import { GroupCommit, type GroupedWrite } from '../group-commit.ts';
 import type { HeldKeys } from '../latches.ts';
 import { ReadCheck, verdictOn } from '../read-check.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
@@ -18,16 +19,12 @@ import { hasReads, isWhole, leftToLocks, type PatchOutcome, PatchStep } from './
 type Request = kvrpcpb.PrewriteRequest;
 type Response = kvrpcpb.PrewriteResponse;
 
-interface Pending {
+interface Pending extends GroupedWrite {
   readonly request: Request;
   /** The patched keys, each with its region and that region's version. */
   readonly names: readonly string[];
   readonly resolve: (response: Response | Promise<Response>) => void;
 }
-
-/** The keys and values of the transactions that share a raft command, apart from the first one's. */
-const maxGroupBytes = 1024 * 1024;
-const maxGroupKeys = 2_048;
 
 const { create } = kvrpcpb.PrewriteResponse;
 
@@ -36,17 +33,14 @@ export function isPatch({ op }: kvrpcpb.Mutation): boolean {
   return op === kvrpcpb.Op.Patch;
 }
 
-/**
- * Commits the transactions that have patches. Those that patch a common key wait in one line while a step is under way, and then share
- * the next step. So a busy key costs one round of raft for all its waiting transactions.
- */
+/** Commits the transactions that have patches. Those that patch a common key share their steps. */
 export class PatchWriter {
   readonly #steps: RegionSteps;
-  /** The lines, by the names of the keys that their steps under way patch. */
-  readonly #lines = new Map<string, Pending[]>();
+  readonly #groups: GroupCommit<Pending>;
 
   constructor(steps: RegionSteps) {
     this.#steps = steps;
+    this.#groups = new GroupCommit(steps.limits, { namesOf: ({ names }) => names, run: (group) => this.#run(group) });
   }
 
   commit(request: Request): Promise<Response> {
@@ -60,53 +54,13 @@ export class PatchWriter {
     const { peer, regionEpoch, regionId } = contextOf(request);
     const region = `${regionId} ${regionEpoch?.version} ${peer?.id} `;
     const names = request.mutations.filter(isPatch).map(({ key }) => region + keyText(key));
+    const keyCount = request.mutations.length + (reads?.keys.length ?? 0);
+    const bytes = request.mutations.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
     return new Promise((resolve) => {
-      const pending = { request, names, resolve };
-      const busy = names.find((name) => this.#lines.has(name));
-      if (busy === undefined) return void this.#serve([pending]);
-      noteWait(request.context);
-      this.#lines.get(busy)?.push(pending);
+      const pending = { request, names, bytes, keyCount, resolve };
+      if (this.#groups.hasQueueFor(pending)) noteWait(request.context);
+      this.#groups.add([pending]);
     });
-  }
-
-  /** Runs the steps of a line until it is empty. Never rejects. */
-  async #serve(line: Pending[]): Promise<void> {
-    let names = this.#name(line, line);
-    // The transactions of this turn share the first step.
-    await Promise.resolve();
-    while (line.length > 0) {
-      const group = line.splice(0, this.#groupSizeOf(line));
-      for (const name of names) this.#lines.delete(name);
-      names = this.#name(line, group);
-      // Those that a step has left over go ahead of those that came meanwhile.
-      line.unshift(...(await this.#run(group)));
-    }
-    for (const name of names) this.#lines.delete(name);
-  }
-
-  /** Leads the keys that a group patches to a line, unless they lead to another one. */
-  #name(line: Pending[], group: readonly Pending[]): string[] {
-    const taken: string[] = [];
-    for (const { names } of group) {
-      for (const name of names) {
-        if (this.#lines.has(name)) continue;
-        this.#lines.set(name, line);
-        taken.push(name);
-      }
-    }
-    return taken;
-  }
-
-  #groupSizeOf(line: readonly Pending[]): number {
-    const most = Math.min(line.length, this.#steps.limits.writesPerGroup);
-    let [bytes, keys] = [0, 0];
-    for (let at = 0; at < most; at += 1) {
-      const { mutations, reads } = (line[at] as Pending).request;
-      keys += mutations.length + (reads?.keys.length ?? 0);
-      for (const { key, value } of mutations) bytes += key.length + value.length;
-      if (at > 0 && (bytes > maxGroupBytes || keys > maxGroupKeys)) return at;
-    }
-    return most;
   }
 
   /** Answers the transactions of one step, and resolves with those that are left for the next. */
@@ -154,13 +108,9 @@ export class PatchWriter {
     const decide = (scope: RequestScope, view: RegionView) => {
       const checkedUpTo = timestamps.at(-1) as bigint;
       const isGroup = writer !== requests[0];
-      let rows: StepRows | undefined;
+      const planner = () => new StepRows(scope, latched, steps.limits.rowBytesPerStep, view.meter);
       const step = new PatchStep(scope, {
-        nowMs: steps.nowMs(),
-        maxReadTs: steps.maxReadTs.value,
-        isAlone: steps.time === undefined,
-        mayCompute: mayComputeIn(steps, view),
-        rows: () => (rows ??= new StepRows(scope, latched, steps.limits.rowBytesPerStep, view.meter)),
+        ...leaderFactsOf(steps, view, planner),
         isReserved: (keys) => isGroup && steps.reservations.firstKept(view.regionId, keys, writer) !== undefined,
         checkedUpTo,
         checkReads: (request) => check?.verdict(scope, view) ?? this.#verdictOnKeys(request, checkedUpTo, scope),
