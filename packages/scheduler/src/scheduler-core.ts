@@ -1,12 +1,10 @@
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { epochOf, isEpochStale } from '@flotilla/region';
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import {
   type BootstrapOutcome,
   checkSplitCount,
   checkSplitParts,
-  describeOperator,
-  mostReplicas,
   type OperatorRecord,
   type OperatorStep,
   type RegionReport,
@@ -17,20 +15,20 @@ import {
   wantedSizeOf,
 } from '@flotilla/scheduler-client';
 import { type Observable, Subject } from 'rxjs';
-import { type Ancestry, decodeAncestry, joinAncestries, noAncestry } from './ancestry.ts';
+import type { Ancestry } from './ancestry.ts';
 import type { SchedulerDefinition } from './balance/scheduler-definition.ts';
 import { openClusterIdentity } from './cluster-identity.ts';
+import { ClusterRecords } from './cluster-records.ts';
 import { resolveSchedulerConfig, type SchedulerConfig } from './config.ts';
-import { type Consideration, considerRegion } from './coordinator/explanation.ts';
-import { decodeNumber, decodeStored, encodeJson, encodeNumber, layoutKeys, layoutVersionOf } from './data-layout.ts';
+import { layoutKeys, layoutVersionOf } from './data-layout.ts';
 import { DurableWriter } from './durable-writer.ts';
 import { IdAllocator } from './id-allocator.ts';
+import { ManualOperators, type RegionExplanation } from './manual-operators.ts';
 import { KeptOrders } from './operator/kept-orders.ts';
-import { type OperatorPlan, planOf } from './operator/operator-plan.ts';
 import { Placement, type StatedCluster } from './placement.ts';
 import { RefusedLeaders } from './refused-leaders.ts';
 import type { RegionChanges } from './region-changes.ts';
-import { movesLeaderOnly, planOrder, type RegionOrder } from './region-order.ts';
+import type { RegionOrder } from './region-order.ts';
 import { RegionRegistry, type ReportOutcome } from './region-registry.ts';
 import { Roster } from './roster/roster.ts';
 import { SchedulingControl } from './scheduling-control.ts';
@@ -39,16 +37,11 @@ import { configuredSettings } from './settings/configured-settings.ts';
 import { PlacementStore } from './settings/placement-store.ts';
 import { copyState } from './state-copy.ts';
 import type { StateReader, StateStorage } from './state-storage.ts';
+import { StoreLifecycle } from './store-lifecycle.ts';
 import { checkStore, StoreRegistry, type StoreView, updatedByHeartbeat } from './store-registry.ts';
-import { type MemberPlaces, obstacleToRemoval } from './store-removal.ts';
+import type { MemberPlaces } from './store-removal.ts';
 import { TimestampOracle } from './timestamp-oracle.ts';
 import type { RegionView } from './view/region-view.ts';
-
-const { REPLACE, RUNNING } = schedulerpb.OperatorStatus;
-
-/** How often leaving stores are looked at that may be empty. */
-const buryEveryMs = 10_000;
-const noKey = new Uint8Array(0);
 
 /** Options of `SchedulerCore.open`. The core has exclusive use of the engine; the caller closes the engine after the core. */
 export interface SchedulerCoreOptions {
@@ -69,13 +62,6 @@ export interface SchedulerCoreOptions {
 export type HeartbeatResult =
   | { readonly type: 'answered'; readonly response: schedulerpb.RegionHeartbeatResponse }
   | Extract<ReportOutcome, { type: 'refused' }>;
-
-/** Why a region is where it is. */
-export interface RegionExplanation {
-  /** Its operator that is under way, else the one that ended last. */
-  readonly latest: OperatorRecord | undefined;
-  readonly considerations: readonly Consideration[];
-}
 
 /** The placement driver at a glance. */
 export interface SchedulerStatus {
@@ -109,6 +95,9 @@ export class SchedulerCore {
   /** The administrator's controls over placement. */
   readonly control: SchedulingControl;
 
+  readonly #records: ClusterRecords;
+  readonly #lifecycle: StoreLifecycle;
+  readonly #operators: ManualOperators;
   readonly #writer: DurableWriter;
   readonly #stores: StoreRegistry;
   readonly #regions: RegionRegistry;
@@ -121,11 +110,6 @@ export class SchedulerCore {
   readonly #config: SchedulerConfig;
   readonly #runtime: Runtime;
   readonly #orders = new Subject<schedulerpb.RegionHeartbeatResponse>();
-  readonly #members: MemberPlaces | undefined;
-  #ancestry = noAncestry;
-  #burial: TimerHandle | undefined;
-  #cluster: metapb.Cluster | undefined;
-  #gcSafePoint = 0;
   #heartbeatsAccepted = 0;
   #heartbeatsRefused = 0;
 
@@ -140,19 +124,23 @@ export class SchedulerCore {
     this.#writer = parts.writer;
     this.#keptOrders = new KeptOrders(parts.writer);
     this.#config = config;
-    this.#members = options.members;
     this.#runtime = options.runtime;
     const { runtime, stated } = options;
     this.#kept = new PlacementStore(parts.writer, runtime.logger, configuredSettings(config), options.schedulers);
+    this.#records = new ClusterRecords({
+      ...parts,
+      changes: this.#changes,
+      onAdopted: (cluster) => this.#kept.followCluster(cluster),
+    });
     const downAfterMs = (): number => this.#kept.settings.maxStoreDownSec * 1000;
     this.#stores = new StoreRegistry(parts.writer, runtime, config, downAfterMs);
     this.#regions = new RegionRegistry(parts.writer, runtime, stated?.hasLeaps !== true);
     this.#roster = new Roster({
       ...{ writer: parts.writer, stores: this.#stores, regions: this.#regions.table },
-      maxReplicas: () => this.#requireCluster().maxPeerCount,
-      setMaxReplicas: (maxPeerCount) => this.#saveCluster({ ...this.#requireCluster(), maxPeerCount }),
+      maxReplicas: () => this.#records.require().maxPeerCount,
+      setMaxReplicas: (maxPeerCount) => this.#records.save({ ...this.#records.require(), maxPeerCount }),
       schedulerVoters: () => options.members?.voterCount?.(),
-      retire: (storeId) => this.#retire(storeId),
+      retire: (storeId) => this.#lifecycle.retireWithinChange(storeId),
     });
     this.#refusedLeaders = new RefusedLeaders(runtime);
     this.placement = new Placement({
@@ -162,7 +150,7 @@ export class SchedulerCore {
       attributesOf: (storeId) => this.#kept.attributesOf(storeId),
       rosterRoleOf: (store) => this.#roster.roleOf(store),
       namespaces: () => this.#kept.namespaces,
-      isHeld: (regionId) => this.#isHeld(regionId),
+      isHeld: (regionId) => this.#operators.isHeld(regionId),
       tryAllocateId: () => parts.ids.tryAllocate(),
       push: ({ report, request }) => this.#orders.next(this.#answer(report, request)),
       onOperatorEnd: (operator) => this.#keptOrders.release(operator),
@@ -171,11 +159,22 @@ export class SchedulerCore {
       ...{ placement: this.placement, kept: this.#kept, changes: this.#changes },
       hasStore: (storeId) => this.#stores.get(storeId) !== undefined,
       putMaxReplicas: (batch, maxPeerCount) => {
-        const cluster = { ...this.#requireCluster(), maxPeerCount };
+        const cluster = { ...this.#records.require(), maxPeerCount };
         batch.put(layoutKeys.cluster, metapb.Cluster.encode(cluster));
         return cluster;
       },
-      adoptCluster: (cluster) => this.#adopt(cluster),
+      adoptCluster: (cluster) => this.#records.adopt(cluster),
+    });
+    const shared = { placement: this.placement, records: this.#records, regions: this.#regions, stores: this.#stores };
+    this.#lifecycle = new StoreLifecycle({
+      ...shared,
+      ...{ runtime, roster: this.#roster, changes: this.#changes, members: options.members },
+      lostAfterMs: config.storeDisconnectedAfterMs,
+    });
+    this.#operators = new ManualOperators({
+      ...shared,
+      ...{ ids: parts.ids, keptOrders: this.#keptOrders, clock: runtime.clock, holdMs: config.adminHoldMs },
+      maxReplicas: () => this.control.settings.maxReplicas,
     });
   }
 
@@ -195,12 +194,15 @@ export class SchedulerCore {
     const timestamps = await TimestampOracle.open(state, writer, runtime, config.timestampWindowMs);
     const core = new SchedulerCore(options, config, { clusterId, ids, timestamps, writer });
     await core.#load(state);
-    if (options.looksAfterRegions !== false) core.#lookAfterRegions();
+    if (options.looksAfterRegions !== false) {
+      core.placement.coordinator.start();
+      core.#lifecycle.start();
+    }
     return core;
   }
 
   get isBootstrapped(): boolean {
-    return this.#cluster !== undefined;
+    return this.#records.isBootstrapped;
   }
 
   status(): SchedulerStatus {
@@ -233,7 +235,7 @@ export class SchedulerCore {
         batch.put(layoutKeys.store(store.id), metapb.Store.encode(store));
         if (region !== undefined) batch.put(layoutKeys.region(region.id), metapb.Region.encode(region));
       });
-      this.#adopt(cluster);
+      this.#records.adopt(cluster);
       this.#stores.remember(store);
       if (region !== undefined) this.#regions.remember(region);
       this.#runtime.logger.info('the cluster is bootstrapped', { clusterId: this.clusterId, storeId: store.id });
@@ -243,7 +245,7 @@ export class SchedulerCore {
 
   putStore(store: metapb.Store): Promise<void> {
     return this.#changes.run(async () => {
-      this.#requireCluster();
+      this.#records.require();
       await this.#stores.put(store);
       await this.#roster.takeInStores();
     });
@@ -257,105 +259,34 @@ export class SchedulerCore {
 
   /** Makes a change to the member list of etcd's protocol, if the request has one, and returns the list. */
   async roster(fields: RosterFields): Promise<schedulerpb.RosterResponse> {
-    this.#requireCluster();
+    this.#records.require();
     const request = schedulerpb.RosterRequest.create(fields);
     const { NoRosterChange, RemoveFromRoster } = schedulerpb.RosterChange;
     const isQuestion = request.change === NoRosterChange;
     const refusal = isQuestion ? undefined : await this.#changes.run(() => this.#roster.change(request));
-    if (request.change === RemoveFromRoster) await this.buryEmptyStores();
+    if (request.change === RemoveFromRoster) await this.#lifecycle.buryEmptyStores();
     this.#writer.requireLeadership();
     return schedulerpb.RosterResponse.create({ ...this.#roster.describe(), ...refusal });
   }
 
   getStore(storeId: number): StoreView | undefined {
-    this.#requireCluster();
+    this.#records.require();
     return this.#stores.get(storeId);
   }
 
   /** The records of the stores, with the versions by which clients and stores judge the cluster. */
   getStoreRecords(): metapb.Store[] {
-    this.#requireCluster();
+    this.#records.require();
     return this.#stores.records();
   }
 
   getAllStores(): StoreView[] {
-    this.#requireCluster();
+    this.#records.require();
     return this.#stores.all();
   }
 
-  /**
-   * Begins to empty a store, so that it can be taken away; one that is leaving already stays so.
-   *
-   * @throws {SchedulerError} with code `impossible` when the store is unknown or gone, or when too few would stay.
-   */
-  removeStore(storeId: number): Promise<metapb.Store> {
-    return this.#changes.run(async () => this.#stores.remove(storeId, this.#requireCluster().maxPeerCount));
-  }
-
-  /**
-   * Removes a store as an operator asks for it: only if each region on the store, and the scheduler, can do without it. Resolves with the store
-   * as it is then, which may be gone already.
-   *
-   * @throws {SchedulerError} with code `impossible` and what is in the way.
-   */
-  async retireStore(storeId: number): Promise<metapb.Store | undefined> {
-    await this.#changes.run(() => this.#retire(storeId));
-    await this.buryEmptyStores();
-    return this.#stores.get(storeId)?.store;
-  }
-
-  /**
-   * Takes a leaving store back into service.
-   *
-   * @throws {SchedulerError} with code `impossible` when the store is unknown or gone.
-   */
-  restoreStore(storeId: number): Promise<metapb.Store> {
-    return this.#changes.run(async () => {
-      this.#requireCluster();
-      const store = await this.#stores.restore(storeId);
-      await this.#roster.takeInStores();
-      return store;
-    });
-  }
-
-  /**
-   * Ends a leaving store for good, whatever is left on it. `buryEmptyStores` does so by itself where nothing is.
-   *
-   * @throws {SchedulerError} with code `impossible` when the store is unknown or in service.
-   */
-  buryStore(storeId: number): Promise<metapb.Store> {
-    return this.#changes.run(async () => {
-      this.#requireCluster();
-      return this.#stores.bury(storeId);
-    });
-  }
-
-  /** The leaving stores that hold no replica any more, and have none on its way. */
-  emptiedStores(): metapb.Store[] {
-    const leaving = this.#stores.all().filter(({ store }) => store.state === metapb.StoreState.Offline);
-    const isEmpty = ({ id }: metapb.Store): boolean => {
-      const { operators, stores } = this.placement.view();
-      return stores.get(id)?.regionCount === 0 && operators.influenceOn(id).arriving === 0;
-    };
-    return leaving.map(({ store }) => store).filter(isEmpty);
-  }
-
-  /** Ends every emptied store whose node runs no member of the scheduler; returns their ids. A node stops when its store has ended. */
-  buryEmptyStores(): Promise<number[]> {
-    return this.#changes.run(async () => {
-      const buried: number[] = [];
-      for (const store of this.emptiedStores()) {
-        if (this.#members?.runsAt(store.address) === true) continue;
-        await this.#stores.bury(store.id);
-        buried.push(store.id);
-        this.#runtime.logger.info('a store has left the cluster', { storeId: store.id });
-      }
-      return buried;
-    });
-  }
-
   storeHeartbeat(stats: schedulerpb.StoreStats): void {
-    this.#requireCluster();
+    this.#records.require();
     // The samples of users' keys are not kept with the stats, which everybody who may monitor can list.
     this.#stores.heartbeat({ ...stats, load: undefined });
     this.placement.observeStore(stats);
@@ -366,23 +297,23 @@ export class SchedulerCore {
   }
 
   getRegion(key: Uint8Array): RegionView | undefined {
-    this.#requireCluster();
+    this.#records.require();
     return this.#regions.find(key);
   }
 
   /** The region just before the one that holds `key`. */
   getPreviousRegion(key: Uint8Array): RegionView | undefined {
-    this.#requireCluster();
+    this.#records.require();
     return this.#regions.findPrevious(key);
   }
 
   getRegionById(regionId: number): RegionView | undefined {
-    this.#requireCluster();
+    this.#records.require();
     return this.#regions.getById(regionId);
   }
 
   scanRegions(startKey: Uint8Array, endKey: Uint8Array, limit: number): RegionView[] {
-    this.#requireCluster();
+    this.#records.require();
     return this.#regions.scan(startKey, endKey, limit);
   }
 
@@ -393,7 +324,7 @@ export class SchedulerCore {
 
   /** Processes a region's heartbeat and answers with the next operator step. */
   regionHeartbeat(heartbeat: schedulerpb.RegionHeartbeatRequest): HeartbeatResult {
-    this.#requireCluster();
+    this.#records.require();
     const outcome = this.#regions.report(heartbeat);
     if (outcome.type === 'refused') {
       this.#heartbeatsRefused += 1;
@@ -421,7 +352,7 @@ export class SchedulerCore {
    * `invalidArgument` for a count outside 1 to 256.
    */
   async askSplit(region: metapb.Region, count: number): Promise<schedulerpb.AskSplitResponse> {
-    this.#requireCluster();
+    this.#records.require();
     checkSplitCount(count);
     const known = this.#regions.getById(region.id)?.region;
     if (known === undefined || isEpochStale(epochOf(region), epochOf(known))) {
@@ -443,7 +374,7 @@ export class SchedulerCore {
    * newer reports have overtaken all of them.
    */
   reportSplit(parts: readonly metapb.Region[]): void {
-    this.#requireCluster();
+    this.#records.require();
     checkSplitParts(parts);
     this.placement.followSplit(parts);
     const { displaced, taken } = this.#regions.reportSplit(parts);
@@ -458,157 +389,10 @@ export class SchedulerCore {
     return this.#orders;
   }
 
-  /**
-   * Orders a change of a region, if it is possible as things stand: its steps are asked for with each of the region's
-   * heartbeats until one shows them done.
-   *
-   * @throws {SchedulerError} with code `regionNotFound`, or `impossible` with what is in the way.
-   */
-  async orderOperator(regionId: number, order: RegionOrder): Promise<OperatorRecord> {
-    const { operators } = this.placement;
-    operators.expire(regionId);
-    this.#planOrder(regionId, order);
-    const firstId = await this.ids.allocate(2);
-    const plan = this.#planOrder(regionId, order);
-    const replaced = operators.runningOn(regionId);
-    if (replaced !== undefined) operators.cancel(replaced.id, 'a manual operator has replaced it', REPLACE);
-    const record = this.#begin(plan, firstId);
-    const operator = operators.runningOn(regionId);
-    if (operator !== undefined) await this.#keptOrders.keep(operator, this.#runtime.clock.wallMs());
-    return record;
-  }
-
-  /**
-   * Spreads a region over the stores, away from those that got much by this before; returns its operator, undefined when it may
-   * stay where it is.
-   *
-   * @throws {SchedulerError} with code `regionNotFound`, or `impossible` with what is in the way.
-   */
-  async scatterRegion(regionId: number): Promise<OperatorRecord | undefined> {
-    this.#requireRegion(regionId);
-    const firstId = await this.ids.allocate(1 + this.control.settings.maxReplicas);
-    const region = this.#requireRegion(regionId);
-    if (this.placement.operators.has(regionId)) {
-      throw new SchedulerError('impossible', `region ${regionId} has an operator under way`);
-    }
-    const plan = this.placement.scatterer.scatter(region, this.placement.view());
-    return plan === undefined ? undefined : this.#begin(plan, firstId);
-  }
-
-  /**
-   * Appends steps to what is ordered for a region, unchecked; they are asked for one after the other.
-   *
-   * @throws {SchedulerError} with code `regionNotFound`.
-   */
-  async addOperator(regionId: number, ...steps: readonly OperatorStep[]): Promise<'accepted' | 'full'> {
-    this.#requireRegion(regionId);
-    const id = await this.ids.allocate();
-    return this.placement.operators.append(this.#requireRegion(regionId), id, steps);
-  }
-
-  /** Cancels a region's unfinished operators and returns their number. */
-  cancelOperators(regionId: number): number {
-    this.#requireRegion(regionId);
-    return this.placement.operators.cancelAll(regionId);
-  }
-
-  /** Cancels a running operator without undoing its finished steps. @returns its record, or `undefined` for an unknown operator. */
-  cancelOperator(operatorId: number): OperatorRecord | undefined {
-    this.#requireCluster();
-    const { operators } = this.placement;
-    operators.cancel(operatorId);
-    return operators.byId(operatorId);
-  }
-
-  /** An operator that has not ended, or one of the 1,024 that ended last. */
-  getOperatorById(operatorId: number): OperatorRecord | undefined {
-    this.#requireCluster();
-    return this.#inTime(() => this.placement.operators.byId(operatorId));
-  }
-
-  /** Operators that have not ended, then the 1,024 that ended last, the latest first. */
-  listOperators(): OperatorRecord[] {
-    this.#requireCluster();
-    const { operators } = this.placement;
-    for (const { operator } of operators.unended()) this.#inTime(() => operators.latest(operator.regionId));
-    return [...operators.unended(), ...operators.recentlyEnded()];
-  }
-
-  /** The region's operator that is under way, else the one that ended last. */
-  getOperator(regionId: number): OperatorRecord | undefined {
-    this.#requireRegion(regionId);
-    return this.#inTime(() => this.placement.operators.latest(regionId));
-  }
-
-  /**
-   * Explains a region's placement: its last operators, and how the checkers and balance schedulers judge it now.
-   *
-   * @throws {SchedulerError} with code `regionNotFound`.
-   */
-  explainRegion(regionId: number): RegionExplanation {
-    const region = this.#requireRegion(regionId);
-    return { latest: this.getOperator(regionId), considerations: considerRegion(region, this.placement.view()) };
-  }
-
-  getClusterConfig(): metapb.Cluster {
-    return this.#requireCluster();
-  }
-
-  /** @throws {SchedulerError} with code `invalidArgument` when the id is another cluster's or the peer count is not 1 to 15. */
-  putClusterConfig(cluster: metapb.Cluster): Promise<void> {
-    return this.#changes.run(async () => {
-      this.#requireCluster();
-      if (cluster.id !== this.clusterId) {
-        throw new SchedulerError('invalidArgument', `cluster.id is ${cluster.id}; this cluster is ${this.clusterId}`);
-      }
-      if (cluster.maxPeerCount < 1 || cluster.maxPeerCount > mostReplicas) {
-        throw new SchedulerError(
-          'invalidArgument',
-          `cluster.max_peer_count is ${cluster.maxPeerCount}; it must be 1 to ${mostReplicas}`,
-        );
-      }
-      await this.#saveCluster(cluster);
-    });
-  }
-
-  /** Versions before this may be collected; 0 until it was first set. */
-  getGcSafePoint(): number {
-    this.#requireCluster();
-    this.#writer.requireLeadership();
-    return this.#gcSafePoint;
-  }
-
-  /** Raises the safe point; a lower one changes nothing. Returns the one that holds. */
-  updateGcSafePoint(safePoint: number): Promise<number> {
-    return this.#changes.run(async () => {
-      this.#requireCluster();
-      if (safePoint > this.#gcSafePoint) {
-        await this.#writer.write((batch) => batch.put(layoutKeys.gcSafePoint, encodeNumber(safePoint)));
-        this.#gcSafePoint = safePoint;
-        return safePoint;
-      }
-      return this.getGcSafePoint();
-    });
-  }
-
-  get ancestry(): Ancestry {
-    return this.#ancestry;
-  }
-
-  /** Takes the place of former clusters, none of whose timestamps was later than `timestampMs`. */
-  inherit(timestampMs: number, more: Ancestry): Promise<void> {
-    return this.#changes.run(async () => {
-      await this.timestamps.raise(timestampMs);
-      const ancestry = joinAncestries(this.#ancestry, more);
-      await this.#writer.write((batch) => batch.put(layoutKeys.ancestry, encodeJson(ancestry)));
-      this.#ancestry = ancestry;
-    });
-  }
-
   /** Resolves once everything taken in so far is on disk. The engine may be closed then. */
   async close(): Promise<void> {
     this.placement.coordinator.stop();
-    this.#burial?.cancel();
+    this.#lifecycle.stop();
     this.#orders.complete();
     await Promise.all([
       this.#changes.run(() => this.#regions.flush()),
@@ -617,15 +401,99 @@ export class SchedulerCore {
     ]);
   }
 
+  // The following calls are answered and described in `store-lifecycle.ts`.
+
+  removeStore(storeId: number): Promise<metapb.Store> {
+    return this.#lifecycle.removeStore(storeId);
+  }
+
+  retireStore(storeId: number): Promise<metapb.Store | undefined> {
+    return this.#lifecycle.retireStore(storeId);
+  }
+
+  restoreStore(storeId: number): Promise<metapb.Store> {
+    return this.#lifecycle.restoreStore(storeId);
+  }
+
+  buryStore(storeId: number): Promise<metapb.Store> {
+    return this.#lifecycle.buryStore(storeId);
+  }
+
+  emptiedStores(): metapb.Store[] {
+    return this.#lifecycle.emptiedStores();
+  }
+
+  buryEmptyStores(): Promise<number[]> {
+    return this.#lifecycle.buryEmptyStores();
+  }
+
+  // The following calls are answered and described in `manual-operators.ts`.
+
+  orderOperator(regionId: number, order: RegionOrder): Promise<OperatorRecord> {
+    return this.#operators.orderOperator(regionId, order);
+  }
+
+  scatterRegion(regionId: number): Promise<OperatorRecord | undefined> {
+    return this.#operators.scatterRegion(regionId);
+  }
+
+  addOperator(regionId: number, ...steps: readonly OperatorStep[]): Promise<'accepted' | 'full'> {
+    return this.#operators.addOperator(regionId, ...steps);
+  }
+
+  cancelOperators(regionId: number): number {
+    return this.#operators.cancelOperators(regionId);
+  }
+
+  cancelOperator(operatorId: number): OperatorRecord | undefined {
+    return this.#operators.cancelOperator(operatorId);
+  }
+
+  getOperatorById(operatorId: number): OperatorRecord | undefined {
+    return this.#operators.getOperatorById(operatorId);
+  }
+
+  listOperators(): OperatorRecord[] {
+    return this.#operators.listOperators();
+  }
+
+  getOperator(regionId: number): OperatorRecord | undefined {
+    return this.#operators.getOperator(regionId);
+  }
+
+  explainRegion(regionId: number): RegionExplanation {
+    return this.#operators.explainRegion(regionId);
+  }
+
+  // The following calls are answered and described in `cluster-records.ts`.
+
+  putClusterConfig(cluster: metapb.Cluster): Promise<void> {
+    return this.#records.putClusterConfig(cluster);
+  }
+
+  getGcSafePoint(): number {
+    return this.#records.getGcSafePoint();
+  }
+
+  updateGcSafePoint(safePoint: number): Promise<number> {
+    return this.#records.updateGcSafePoint(safePoint);
+  }
+
+  inherit(timestampMs: number, more: Ancestry): Promise<void> {
+    return this.#records.inherit(timestampMs, more);
+  }
+
+  getClusterConfig(): metapb.Cluster {
+    return this.#records.require();
+  }
+
+  get ancestry(): Ancestry {
+    return this.#records.ancestry;
+  }
+
   async #load(engine: StateReader): Promise<void> {
-    const [cluster, safePoint] = await Promise.all([
-      engine.get(layoutKeys.cluster),
-      engine.get(layoutKeys.gcSafePoint),
-    ]);
-    if (safePoint !== undefined) this.#gcSafePoint = decodeNumber(safePoint, 'the GC safe point');
-    this.#ancestry = decodeAncestry(await engine.get(layoutKeys.ancestry));
     await this.#kept.load(engine);
-    if (cluster !== undefined) this.#adopt(decodeStored(metapb.Cluster, cluster, 'the cluster'));
+    await this.#records.load(engine);
     for (const { isPaused, ...definition } of this.#kept.schedulers) {
       this.placement.coordinator.add(definition, isPaused);
     }
@@ -634,55 +502,6 @@ export class SchedulerCore {
     await this.#regions.load(engine);
     const ordered = await this.#keptOrders.load(engine, this.#runtime.clock.wallMs());
     for (const operator of ordered) this.placement.operators.resume(operator);
-  }
-
-  /** Marks a store as leaving, if the cluster can do without it. Runs within a change. */
-  async #retire(storeId: number): Promise<void> {
-    this.#requireCluster();
-    if (this.#stores.get(storeId)?.store.state === metapb.StoreState.Tombstone) return;
-    await this.#stores.remove(storeId, this.#roster.storesNeededBeside(storeId), (store) =>
-      obstacleToRemoval(store, {
-        stores: this.#stores.all(),
-        regions: this.#regions.scan(noKey, noKey, Number.MAX_SAFE_INTEGER).map(({ region }) => region),
-        members: this.#members,
-        isLearnerStore: (other) => this.#roster.roleOf(other) === 'learner',
-        lostAfterMs: this.#config.storeDisconnectedAfterMs,
-      }),
-    );
-    await this.#roster.followVoters();
-    this.placement.operators.cancelArrivals(storeId, `store ${storeId} is leaving`);
-  }
-
-  async #saveCluster(cluster: metapb.Cluster): Promise<void> {
-    await this.#writer.write((batch) => batch.put(layoutKeys.cluster, metapb.Cluster.encode(cluster)));
-    this.#adopt(cluster);
-  }
-
-  #adopt(cluster: metapb.Cluster): void {
-    this.#cluster = cluster;
-    this.#kept.followCluster(cluster);
-  }
-
-  #lookAfterRegions(): void {
-    this.placement.coordinator.start();
-    this.#burial = this.#runtime.timers.every(buryEveryMs, () => {
-      // The writer has told of a failure, and refuses everything from then on.
-      this.buryEmptyStores().catch(() => {});
-      // A removal that is refused now is tried again.
-      for (const storeId of this.#roster.abandonedStores()) this.retireStore(storeId).catch(() => {});
-    });
-  }
-
-  #requireCluster(): metapb.Cluster {
-    if (this.#cluster === undefined) throw new SchedulerError('notBootstrapped', 'the cluster is not bootstrapped');
-    return this.#cluster;
-  }
-
-  #requireRegion(regionId: number): RegionView {
-    this.#requireCluster();
-    const view = this.#regions.getById(regionId);
-    if (view === undefined) throw new SchedulerError('regionNotFound', `region ${regionId} is unknown`);
-    return view;
   }
 
   #answer({ region, leader }: RegionReport, step: StepRequest): schedulerpb.RegionHeartbeatResponse {
@@ -694,51 +513,6 @@ export class SchedulerCore {
       mayGrow: wantedSizeOf(region, this.#stores.all(), this.#kept.settings.maxReplicas).mayGrow || undefined,
       ...step,
     });
-  }
-
-  #planOrder(regionId: number, order: RegionOrder): OperatorPlan {
-    const view = this.#requireRegion(regionId);
-    const running = this.placement.operators.latest(regionId);
-    if (running?.status === RUNNING && running.operator.kind === 'admin') {
-      const what = describeOperator(running.operator);
-      throw new SchedulerError(
-        'impossible',
-        `region ${regionId} has operator ${running.operator.id} under way (${what}); wait for it, or cancel it`,
-      );
-    }
-    const begun = this.placement.operators.nextAddedPeer(view);
-    const steps = planOrder(order, view, (storeId) => this.#stores.get(storeId), begun);
-    const moved = movesLeaderOnly(order) ? 'leader' : 'region';
-    return planOf(view, steps, [moved], {
-      source: 'order',
-      reason: 'requested manually',
-      kind: 'admin',
-      priority: 'high',
-    });
-  }
-
-  /** Looks up an operator for display. An order past its deadline shows as ended even if no report has come. */
-  #inTime(find: () => OperatorRecord | undefined): OperatorRecord | undefined {
-    const record = find();
-    if (record?.status !== RUNNING || record.operator.kind !== 'admin') return record;
-    this.placement.operators.expire(record.operator.regionId);
-    return find();
-  }
-
-  /** Starts a manually requested plan, which may use the ids from `firstId` on. */
-  #begin(plan: OperatorPlan, firstId: number): OperatorRecord {
-    let nextId = firstId;
-    const refusal = this.placement.coordinator.submit(plan, () => nextId++);
-    if (refusal !== undefined) throw new SchedulerError('impossible', refusal);
-    return this.placement.operators.latest(plan.regionId) as OperatorRecord;
-  }
-
-  /** Whether a manual order that concerns the region's replicas ended recently. The scheduler does not undo such an order at once. */
-  #isHeld(regionId: number): boolean {
-    const latest = this.placement.operators.latest(regionId);
-    if (latest?.operator.kind !== 'admin' || latest.endedAtMs === undefined) return false;
-    if (latest.operator.steps.every(({ type }) => type === 'splitRegion' || type === 'transferLeader')) return false;
-    return this.#runtime.clock.monotonicMs() - latest.endedAtMs < this.#config.adminHoldMs;
   }
 }
 
