@@ -29,6 +29,7 @@ export { SchedulerDataError, schedulerMarkKey } from './data-layout.ts';
 export type { IdAllocator } from './id-allocator.ts';
 export { endSchedulerHistory, inspectSchedulerData, type SchedulerDataSummary } from './inspect-data.ts';
 export { LocalSchedulerClient } from './local-scheduler-client.ts';
+export type { RegionExplanation } from './manual-operators.ts';
 export {
   damageWithoutKeys,
   deleteMemberDatabase,
@@ -37,6 +38,7 @@ export {
 } from './member/member-database.ts';
 export { nodeMemberName, volunteerEveryMs, wantedMemberCount, wantedMembers } from './member/member-plan.ts';
 export { MemberSchedulerClient } from './member/member-scheduler-client.ts';
+export type { Invitation } from './member/membership-changes.ts';
 export {
   NodeSurvey,
   type NodeSurveyOptions,
@@ -44,12 +46,7 @@ export {
   type Rival,
   type SurveyAnswer,
 } from './member/node-survey.ts';
-export {
-  type Invitation,
-  type MemberNetwork,
-  SchedulerMember,
-  type SchedulerMemberOptions,
-} from './member/scheduler-member.ts';
+export { type MemberNetwork, SchedulerMember, type SchedulerMemberOptions } from './member/scheduler-member.ts';
 export { type MemberSeat, volunteerOnce } from './member/volunteer.ts';
 export type { OperatorController, PushedRequest, SubmitOutcome } from './operator/operator-controller.ts';
 export { type OperatorPlan, type Priority, withPeerIds } from './operator/operator-plan.ts';
@@ -58,7 +55,6 @@ export type { Placement, StatedCluster } from './placement.ts';
 export type { PeerSelector, RegionOrder } from './region-order.ts';
 export {
   type HeartbeatResult,
-  type RegionExplanation,
   SchedulerCore,
   type SchedulerCoreOptions,
   type SchedulerStatus,

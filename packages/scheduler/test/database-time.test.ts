@@ -4,7 +4,8 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { defaultSchedulerConfig } from '../src/config.ts';
 import { decodeNumber, encodeNumber, layoutKeys } from '../src/data-layout.ts';
-import { type Invitation, type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
+import type { Invitation } from '../src/member/membership-changes.ts';
+import { type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
 import { SchedulerCore } from '../src/scheduler-core.ts';
 import { answer } from './fixtures.ts';
 
@@ -201,7 +202,7 @@ describe('a new leader', () => {
     const first = await add('a:1');
     await answer(world, first.whenLeading());
     for (const address of ['b:1', 'c:1']) {
-      await add(address, await answer(world, first.addMember(address, address, false)));
+      await add(address, await answer(world, first.membership.addMember(address, address, false)));
       await world.advance(5_000);
     }
     const heir = () => [...runtimes.keys()].find((member) => member !== first && member.core !== undefined);

@@ -4,7 +4,8 @@ import { type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
 import { memberAddress } from '@flotilla/scheduler-client';
 import { expect, test } from 'vitest';
 import { hasVacancy, nextStep, nodeMemberName, volunteerEveryMs } from '../src/member/member-plan.ts';
-import { type Invitation, SchedulerMember } from '../src/member/scheduler-member.ts';
+import type { Invitation } from '../src/member/membership-changes.ts';
+import { SchedulerMember } from '../src/member/scheduler-member.ts';
 import { volunteerOnce } from '../src/member/volunteer.ts';
 import type { SchedulerCore } from '../src/scheduler-core.ts';
 import { store } from './fixtures.ts';
@@ -113,7 +114,7 @@ class Nodes {
         await volunteerOnce({
           member: node.member,
           listMembers: async () => leader.describeMembers(),
-          offer: () => leader.addMember(nodeMemberName, store(id).address, true),
+          offer: () => leader.membership.addMember(nodeMemberName, store(id).address, true),
           open: (invitation) => this.open(id, invitation),
           async discard() {
             await node.member?.close();
@@ -235,7 +236,7 @@ test('a cluster shrinks from five nodes to one, with a dead node among the last 
 test('where a person has placed a member, none is removed for their number', async () => {
   const nodes = await Nodes.found(4, 3, [4]);
   await nodes.order(async () => {
-    await nodes.open(4, await nodes.leader!.addMember('scheduler', store(4).address, false), 'scheduler');
+    await nodes.open(4, await nodes.leader!.membership.addMember('scheduler', store(4).address, false), 'scheduler');
   });
   await nodes.pass(5);
   expect([nodes.listed('voter'), nodes.listed('learner')]).toEqual([[1, 2, 3], [4]]);
@@ -245,7 +246,9 @@ test('a repeated request for a place gets the same member, until that member has
   const nodes = await Nodes.found(4, 3, [4]);
   const invitations: Invitation[] = [];
   const ask = () =>
-    nodes.order(async () => invitations.push((await nodes.leader!.addMember('scheduler', store(4).address, false))!));
+    nodes.order(async () =>
+      invitations.push((await nodes.leader!.membership.addMember('scheduler', store(4).address, false))!),
+    );
   await ask();
   await ask();
   expect(invitations[1]).toEqual(invitations[0]);

@@ -2,7 +2,8 @@ import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { schedulerpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { type Invitation, type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
+import type { Invitation } from '../src/member/membership-changes.ts';
+import { type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
 import { SchedulerCore } from '../src/scheduler-core.ts';
 import { answer, key, noKey, openCore, region, store } from './fixtures.ts';
 

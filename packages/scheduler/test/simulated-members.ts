@@ -30,7 +30,7 @@ export async function openThreeMembers(
   };
   for (const [at, engine] of engines.entries()) {
     const address = `m${at}:1`;
-    const invitation = members[0] && (await answer(world, members[0].addMember('m', address, false)));
+    const invitation = members[0] && (await answer(world, members[0].membership.addMember('m', address, false)));
     const own = { name: 'm', address, engine, runtime: world.createRuntime(address) };
     runtimes.push(own.runtime);
     members.push(

@@ -78,7 +78,7 @@ function join(members: SimulatedMembers, machine: SimulatedMachine): void {
   const leader = leaderOf(members);
   if (leader === undefined) return;
   void members
-    .call(leader, (member) => member.addMember(machine.address, machine.address, false))
+    .call(leader, (member) => member.membership.addMember(machine.address, machine.address, false))
     .then((outcome) => {
       if (outcome?.answer !== undefined && machine.life === undefined) members.start(machine, outcome.answer);
     });
@@ -179,7 +179,7 @@ async function heal(members: SimulatedMembers, marks: GivenMarks): Promise<void>
   for (let attempt = 0; !isReplaced() && attempt < 40; attempt += 1) {
     const leader = leaderOf(members);
     if (leader !== undefined && lostId !== undefined)
-      void members.call(leader, (member) => member.removeMember(lostId));
+      void members.call(leader, (member) => member.membership.removeMember(lostId));
     await world.advance(500);
     if (successor.life === undefined) join(members, successor);
   }

@@ -1,7 +1,6 @@
 import type { DiskWork, Engine } from '@flotilla/engine';
 import { flotillapb, metapb, type schedulerpb } from '@flotilla/protocol';
-import type { ConfChange, ConfChangeStep, Message, ProgressStatus } from '@flotilla/raft';
-import { poll, retryPolicies, type TimerHandle } from '@flotilla/runtime';
+import type { Message } from '@flotilla/raft';
 import { isSchedulerError, memberAddress, NotLeadingError, SchedulerError } from '@flotilla/scheduler-client';
 import { BehaviorSubject, type Observable } from 'rxjs';
 import { type Ancestry, decodeAncestry } from '../ancestry.ts';
@@ -15,27 +14,20 @@ import {
   storeRange,
 } from '../data-layout.ts';
 import { SchedulerCore, type SchedulerCoreOptions, type SchedulerStatus } from '../scheduler-core.ts';
-import { SerialRunner } from '../serial-runner.ts';
+import { HandOver } from './hand-over.ts';
 import { LeaderStorage } from './leader-storage.ts';
 import { obstacleToLeaving } from './leaving-obstacle.ts';
+import { isAlive } from './member-liveness.ts';
 import { MemberLog } from './member-log.ts';
-import { MemberPlanner } from './member-planner.ts';
 import { MemberRaft, memberTiming } from './member-raft.ts';
-import { encodeMember, memberRecord } from './member-record.ts';
+import { memberRecord } from './member-record.ts';
 import { MemberTable } from './member-table.ts';
+import { type Invitation, MembershipChanges } from './membership-changes.ts';
 
 /** Carries messages between members. */
 export interface MemberNetwork {
   /** Sends messages of one cluster to a member, or loses them; resolves with whether they have arrived. Never rejects. */
   send(address: string, clusterId: number, messages: readonly Message[]): Promise<boolean>;
-}
-
-/** The leader's answer to a joining member. */
-export interface Invitation {
-  readonly clusterId: number;
-  readonly memberId: number;
-  /** All members, the new one among them. */
-  readonly members: readonly schedulerpb.Member[];
 }
 
 /** Options of a member. The member has exclusive use of the engine; the caller closes the engine after the member. */
@@ -58,17 +50,7 @@ export interface SchedulerMemberOptions extends Omit<SchedulerCoreOptions, 'engi
   readonly isStarved?: (() => boolean) | undefined;
 }
 
-/** How often the leading member looks whether the members have to change. */
-const planEveryMs = 300;
-/** A member is alive while it was heard from within this time. */
-const aliveMs = 3000;
-/** A member that has lacked a committed change for this long would not take over in time. */
-const stuckMs = 1_000;
 const leadStepMs = 10_000;
-/** The longest that calls wait here for the next leader. */
-const successionMs = memberTiming.tickIntervalMs * memberTiming.electionTicks;
-/** The longest that a member that stops waits for changes of the members to end. */
-const settlingMs = 3_000;
 const defaultDiskStallMs = 1_000;
 
 /**
@@ -77,34 +59,24 @@ const defaultDiskStallMs = 1_000;
  * next ones.
  */
 export class SchedulerMember {
+  /** Adds, moves and removes members. */
+  readonly membership: MembershipChanges;
+  readonly #handOver: HandOver;
   readonly #options: SchedulerMemberOptions;
   readonly #raft: MemberRaft;
   readonly #members: MemberTable;
   readonly #memberId: number;
   readonly #cores = new BehaviorSubject<SchedulerCore | undefined>(undefined);
-  /** Serializes membership changes. */
-  readonly #changes = new SerialRunner();
   /** The last value that `#read` got for each record. */
   readonly #lastRead = new Map<string, Uint8Array | undefined>();
   /** The current value of `#cores`. It is kept apart because the subject's `value` throws once the subject has emitted an error. */
   #core: SchedulerCore | undefined;
   #storage: LeaderStorage | undefined;
-  /** The plan of the members and its timer, while this member leads. */
-  #planning: { readonly planner: MemberPlanner; readonly timer: TimerHandle } | undefined;
-  #isTakingStep = false;
-  /** The address of the member that is being added. Its store must not be buried meanwhile. */
-  #joining: string | undefined;
-  /** The members that this one has invited in its present term, and has had no message from. */
-  readonly #unheardIds = new Set<number>();
   #clusterId = 0;
   #failure: unknown;
   #isClosed = false;
   #hasToldRemoval = false;
   #ending: Promise<unknown> = Promise.resolve();
-  /** The wait for the next leader, which all calls share. */
-  #succession: Promise<void> | undefined;
-  /** What is left of `settlingMs`. A stop hands over twice: while the port still serves, and in `close`. */
-  #settlingLeftMs = settlingMs;
 
   private constructor(options: SchedulerMemberOptions, log: MemberLog, members: MemberTable) {
     this.#options = options;
@@ -120,7 +92,7 @@ export class SchedulerMember {
       diskStallMs: options.diskStallMs ?? defaultDiskStallMs,
       isUnfit: () => options.isDiskSick?.() === true || options.isStarved?.() === true,
       handOverTo: (memberId) => {
-        this.#transferLead(memberId);
+        this.#handOver.transferLead(memberId);
         const cause =
           options.isStarved?.() === true ? 'the process is starved of CPU time' : 'the disk hangs or is slow';
         runtime.logger.warn(`${cause}: this member hands the scheduler over`, { to: memberId });
@@ -128,6 +100,17 @@ export class SchedulerMember {
       send: (memberId, messages) => this.#send(memberId, messages),
       onChange: () => this.#follow(),
       onFailure: (cause) => this.#fail(cause),
+    });
+    const shared = { raft: this.#raft, memberId: this.#memberId, runtime };
+    this.#handOver = new HandOver({ ...shared, releaseTimestamps: () => void this.#core?.timestamps.release() });
+    this.membership = new MembershipChanges({
+      ...shared,
+      members: () => this.members,
+      has: (memberId) => members.get(memberId) !== undefined,
+      describeMembers: () => this.describeMembers(),
+      requireLead: () => this.#requireLead(),
+      sessionTerm: () => this.#storage?.term,
+      transferLead: (heirId) => this.#handOver.transferLead(heirId),
     });
   }
 
@@ -262,18 +245,14 @@ export class SchedulerMember {
       return this.#isClosed || this.#failure !== undefined || !(isOpening || this.#raft.isChangingLeader);
     };
     if (isOver()) return undefined;
-    const plan = { policy: retryPolicies.inProcess, timeoutMs: successionMs };
-    this.#succession ??= poll(this.#options.runtime, plan, isOver).then(() => {
-      this.#succession = undefined;
-    });
-    return this.#succession;
+    return this.#handOver.succession(isOver);
   }
 
   /** Takes in messages of another member of the cluster. */
   receive(clusterId: number, messages: readonly Message[]): void {
     if (clusterId !== this.clusterId) return;
     for (const message of messages) {
-      this.#unheardIds.delete(message.from);
+      this.membership.noteHeard(message.from);
       if (message.to === this.#memberId) this.#raft.receive(message);
     }
   }
@@ -296,70 +275,6 @@ export class SchedulerMember {
     });
   }
 
-  /**
-   * Adds a member that is reached at `address`; one that was there before and has fallen silent goes. Only the leading member can.
-   * Returns undefined when it is to join only `ifNeeded`, and no member is wanted at the address.
-   *
-   * @throws {SchedulerError} with code `impossible` when a member is alive at the address, `unavailable` when this one does not lead.
-   */
-  addMember(name: string, address: string, ifNeeded: boolean): Promise<Invitation | undefined> {
-    const add = async (): Promise<Invitation | undefined> => {
-      const { core, term } = this.#requireLead();
-      const { progress } = this.#raft.status();
-      const former = this.members.find((member) => memberAddress(member) === address);
-      if (former !== undefined) {
-        // A caller on a busy machine gives up and asks again. A new member for each repetition would never let an answer be in time.
-        if (former.name === name && this.#unheardIds.has(former.memberId)) {
-          return { clusterId: core.clusterId, memberId: former.memberId, members: this.members };
-        }
-        const known = progress.find(({ id }) => id === former.memberId);
-        if (former.memberId === this.#memberId || (known !== undefined && known.match > 0 && isAlive(known))) {
-          throw new SchedulerError('impossible', `member ${former.memberId} of the scheduler is alive at ${address}`);
-        }
-      } else if (ifNeeded && this.#planning?.planner.welcomes(address) !== true) {
-        return undefined;
-      }
-      this.#joining = address;
-      if (former !== undefined) await this.#change([{ kind: 'remove', nodeId: former.memberId }], term);
-      let memberId = await core.ids.allocate();
-      while (this.#members.get(memberId) !== undefined) memberId = await core.ids.allocate();
-      const member = memberRecord(memberId, name, address);
-      await this.#change([{ kind: 'addLearner', nodeId: memberId }], term, encodeMember(member));
-      if (this.#storage?.term === term) this.#unheardIds.add(memberId);
-      this.#options.runtime.logger.info('a member has joined the scheduler', { memberId, address });
-      return { clusterId: core.clusterId, memberId, members: this.members };
-    };
-    return this.#changes.run(() =>
-      add().finally(() => {
-        this.#joining = undefined;
-      }),
-    );
-  }
-
-  /**
-   * Takes in that a member is reached elsewhere now, or is called otherwise.
-   *
-   * @throws {SchedulerError} with code `impossible` when there is no such member, `unavailable` when this one does not lead.
-   */
-  moveMember(memberId: number, name: string, address: string): Promise<void> {
-    return this.#changes.run(async () => {
-      const { term } = this.#requireLead();
-      this.#requireMember(memberId);
-      const context = encodeMember(memberRecord(memberId, name, address));
-      await this.#change([{ kind: 'update', nodeId: memberId }], term, context);
-    });
-  }
-
-  /**
-   * Removes a member permanently. If that member is the leader, it transfers leadership and fails with `unavailable`; the retry
-   * reaches the next leader.
-   *
-   * @throws {SchedulerError} with code `impossible` and what is in the way, or `unavailable`.
-   */
-  removeMember(memberId: number): Promise<void> {
-    return this.#changes.run(() => this.#remove(memberId, 'it was asked for'));
-  }
-
   /** Hands leadership over where another member can take it, and ends. The engine may be closed then. */
   async close(signal?: AbortSignal): Promise<void> {
     if (this.#isClosed) return;
@@ -373,39 +288,9 @@ export class SchedulerMember {
     if (this.#failure === undefined) this.#cores.complete();
   }
 
-  /**
-   * Lets a change of the members end, and asks another member to lead if this one does. Resolves when the others no longer need this
-   * member's vote for either, or are not in time, or when `signal` aborts.
-   */
-  async handOver(signal?: AbortSignal): Promise<void> {
-    if (this.#raft.isMembershipUnsettled) await this.#letMembershipSettle(signal);
-    const { progress, role } = this.#raft.status();
-    const alive = progress.filter((each) => each.id !== this.#memberId && !each.isLearner && isAlive(each));
-    // A member that has only just stopped still counts as alive.
-    alive.sort((one, other) => other.match - one.match || one.inactiveTicks - other.inactiveTicks);
-    const heir = alive.find(({ id }) => this.#raft.behindMsOf(id) < stuckMs) ?? alive[0];
-    if (role !== 'leader' || heir === undefined) return;
-    this.#transferLead(heir.id);
-    await poll(
-      this.#options.runtime,
-      { policy: retryPolicies.inProcess },
-      () => signal?.aborted === true || !this.#raft.isChangingLeader,
-    );
-    await this.#letMembershipSettle(signal);
-  }
-
-  async #letMembershipSettle(signal: AbortSignal | undefined): Promise<void> {
-    const { runtime } = this.#options;
-    const beganMs = runtime.clock.monotonicMs();
-    const plan = { policy: retryPolicies.inProcess, timeoutMs: this.#settlingLeftMs };
-    await poll(runtime, plan, () => signal?.aborted === true || !this.#raft.isMembershipUnsettled);
-    this.#settlingLeftMs -= runtime.clock.monotonicMs() - beganMs;
-  }
-
-  /** The heir gets the release of the timestamps with the log, and so gives out its own without a wait. */
-  #transferLead(heirId: number): void {
-    void this.#core?.timestamps.release();
-    this.#raft.transferLeadership(heirId);
+  /** See `HandOver.run`. */
+  handOver(signal?: AbortSignal): Promise<void> {
+    return this.#handOver.run(signal);
   }
 
   /** Opens a scheduler when this member has begun to lead, and closes the one of a term that is over. */
@@ -427,8 +312,7 @@ export class SchedulerMember {
     this.#storage = storage;
     try {
       const members = {
-        runsAt: (address: string) =>
-          address === this.#joining || this.members.some((member) => memberAddress(member) === address),
+        runsAt: (address: string) => this.membership.runsAt(address),
         obstacleToLeaving: (addresses: readonly string[]) => obstacleToLeaving(this.describeMembers(), addresses),
         voterCount: () => this.#raft.status().membership.incoming.length,
       };
@@ -438,10 +322,7 @@ export class SchedulerMember {
       if (this.members.length > 1)
         runtime.logger.info('this member leads the scheduler', { memberId: this.#memberId, term });
       this.#core = core;
-      this.#planning = {
-        planner: new MemberPlanner(core, () => this.describeMembers(), runtime.clock),
-        timer: runtime.timers.every(planEveryMs, () => this.#followPlan()),
-      };
+      this.membership.begin(core);
       this.#cores.next(core);
     } catch (error) {
       if (!isSchedulerError(error, 'unavailable')) this.#fail(error);
@@ -450,10 +331,8 @@ export class SchedulerMember {
   }
 
   async #endSession(): Promise<void> {
+    if (this.#storage !== undefined) this.membership.end();
     this.#storage = undefined;
-    this.#planning?.timer.cancel();
-    this.#planning = undefined;
-    this.#unheardIds.clear();
     const { core } = this;
     if (core === undefined) return;
     if (!this.#isClosed) this.#options.runtime.logger.info('this member no longer leads the scheduler');
@@ -485,59 +364,9 @@ export class SchedulerMember {
     if (this.core === undefined) this.#cores.error(cause);
   }
 
-  #followPlan(): void {
-    if (this.#isTakingStep) return;
-    this.#isTakingStep = true;
-    this.#changes
-      .run(() => this.#takeStep())
-      // What is refused now is planned again.
-      .catch(() => {})
-      .finally(() => {
-        this.#isTakingStep = false;
-      });
-  }
-
-  /** Plans and acts in one turn, so that no other change of the members comes between the two. */
-  async #takeStep(): Promise<void> {
-    const { core, term } = this.#requireLead();
-    if (this.#raft.status().membership.outgoing.length > 0) return;
-    const step = this.#planning?.planner.nextStep();
-    if (step?.type === 'promote') {
-      await this.#change(
-        step.ids.map((nodeId) => ({ kind: 'addVoter', nodeId })),
-        term,
-      );
-    } else if (step !== undefined) await this.#remove(step.id, step.reason);
-    if (core.emptiedStores().length > 0) await core.buryEmptyStores();
-  }
-
-  async #remove(memberId: number, reason: string): Promise<void> {
-    const { term } = this.#requireLead();
-    this.#requireMember(memberId);
-    const { membership, progress } = this.#raft.status();
-    const others = progress.filter(({ id, isLearner }) => id !== memberId && !isLearner);
-    const alive = others.filter((each) => each.id === this.#memberId || isAlive(each));
-    if (membership.incoming.includes(memberId) && 2 * alive.length <= others.length) {
-      const message = `cannot remove member ${memberId}: the scheduler would lose its majority, since ${alive.length} of the ${others.length} other voting members answer`;
-      throw new SchedulerError('impossible', message);
-    }
-    if (memberId === this.#memberId) {
-      const heir = alive.reduce((best, each) => (each.match > best.match ? each : best));
-      this.#transferLead(heir.id);
-      throw new SchedulerError('unavailable', `member ${memberId} leads, and hands over before it is removed`);
-    }
-    await this.#change([{ kind: 'remove', nodeId: memberId }], term);
-    this.#options.runtime.logger.info('a member was removed from the scheduler', { memberId, reason });
-  }
-
   #asMet(member: schedulerpb.Member): schedulerpb.Member {
     const address = member.memberId === this.#memberId ? undefined : this.#options.metAt?.(member.memberId);
     return address === undefined ? member : memberRecord(member.memberId, member.name, address);
-  }
-
-  #change(steps: readonly ConfChangeStep[], term: number, context: Uint8Array = new Uint8Array(0)): Promise<void> {
-    const change: ConfChange = { transition: 'auto', steps, context };
-    return this.#raft.changeMembers(change, term);
   }
 
   #send(memberId: number, messages: readonly Message[]): Promise<boolean> {
@@ -554,15 +383,6 @@ export class SchedulerMember {
     }
     return { core: this.core, term };
   }
-
-  #requireMember(memberId: number): void {
-    if (this.#members.get(memberId) !== undefined) return;
-    throw new SchedulerError('impossible', `the scheduler has no member ${memberId}`);
-  }
-}
-
-function isAlive({ inactiveTicks, match }: ProgressStatus): boolean {
-  return match > 0 && inactiveTicks * memberTiming.tickIntervalMs < aliveMs;
 }
 
 /** Closes the core of a former leader. Its pending writes fail, which is harmless. */

@@ -1,5 +1,6 @@
 import type { flotillapb } from '@flotilla/protocol';
-import type { Invitation, SchedulerMember } from './scheduler-member.ts';
+import type { Invitation } from './membership-changes.ts';
+import type { SchedulerMember } from './scheduler-member.ts';
 
 /** A storage node's place for a member, and its way to the leader. */
 export interface MemberSeat {

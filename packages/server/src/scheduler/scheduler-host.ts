@@ -177,7 +177,7 @@ export class SchedulerHost {
       const own = member.members.find(({ memberId }) => memberId === member.memberId);
       if (this.#member !== member || isKnown(own)) return 'done';
       try {
-        if (member.core !== undefined) await member.moveMember(member.memberId, name, address);
+        if (member.core !== undefined) await member.membership.moveMember(member.memberId, name, address);
         else await announceThrough(member, { memberId: member.memberId, name, address }, runtime, signal);
       } catch (error) {
         runtime.logger.debug('the other members do not know yet where this one is', { error });

@@ -200,14 +200,14 @@ function createMembersService(
           throw new SchedulerError('invalidArgument', `address: ${JSON.stringify(address)} is not host:port`);
         }
         if (memberId > 0) {
-          await leading().moveMember(memberId, name, address);
+          await leading().membership.moveMember(memberId, name, address);
           return { memberId, members: leading().members };
         }
-        const invitation = await leading().addMember(name, address, ifNeeded);
+        const invitation = await leading().membership.addMember(name, address, ifNeeded);
         return invitation === undefined ? {} : { memberId: invitation.memberId, members: invitation.members };
       }),
       unary(Members.removeMember, async ({ memberId }) => {
-        await leading().removeMember(memberId);
+        await leading().membership.removeMember(memberId);
         return {};
       }),
     ],

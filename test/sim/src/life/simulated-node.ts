@@ -153,11 +153,11 @@ export class SimulatedNode {
       const own = leader.members.find(({ memberId }) => memberId === run.member?.memberId);
       const recorded = run.member?.members.find(({ memberId }) => memberId === own?.memberId);
       if (recorded !== undefined && memberAddress(recorded) !== address)
-        await scheduler.call(() => leader.moveMember(recorded.memberId, nodeMemberName, address));
+        await scheduler.call(() => leader.membership.moveMember(recorded.memberId, nodeMemberName, address));
       await volunteerOnce({
         member: run.member,
         listMembers: () => scheduler.call(async () => scheduler.leader.describeMembers()),
-        offer: () => scheduler.call(() => leader.addMember(nodeMemberName, address, true)),
+        offer: () => scheduler.call(() => leader.membership.addMember(nodeMemberName, address, true)),
         open: async (invitation) => this.#run === run && open(invitation),
         discard: () => this.#discardMember(run),
       });
