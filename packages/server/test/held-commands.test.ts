@@ -3,7 +3,8 @@ import { SimulatedWorld, silentLogger } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { AdmissionController, defaultAdmissionRules } from '../src/admission/admission-controller.ts';
 import { defaultServerConfig } from '../src/config.ts';
-import { ServedCommands, type ServedCommandsParts } from '../src/store/served-commands.ts';
+import type { ServedCommandsParts } from '../src/store/command-runner.ts';
+import { ServedCommands } from '../src/store/served-commands.ts';
 
 const { CommandBatch, CommandMethod } = flotillapb;
 

@@ -4,7 +4,8 @@ import type { PortProtocol } from '@flotilla/rpc/server';
 import { createFramedProtocol } from '@flotilla/rpc/server';
 import { AccessList, type Identity, onRetired } from '@flotilla/security';
 import { CallGuard } from '../access/call-guard.ts';
-import { ServedCommands, servedCommandsPartsOf } from './served-commands.ts';
+import { servedCommandsPartsOf } from './command-runner.ts';
+import { ServedCommands } from './served-commands.ts';
 import type { TinyKvServiceOptions } from './tinykv-service.ts';
 
 /** The options of `createCommandProtocol`. */

@@ -3,7 +3,8 @@ import { RequestError } from '@flotilla/rpc';
 import { checkNamedCluster, type GrpcService, type ServiceStream, serveMessages } from '@flotilla/rpc/server';
 import { whenAborted } from '@flotilla/runtime';
 import { callerOf } from '../access/caller.ts';
-import { ServedCommands, servedCommandsPartsOf } from './served-commands.ts';
+import { servedCommandsPartsOf } from './command-runner.ts';
+import { ServedCommands } from './served-commands.ts';
 import type { TinyKvServiceOptions } from './tinykv-service.ts';
 
 type Call = ServiceStream<flotillapb.CommandAnswerBatch>;
