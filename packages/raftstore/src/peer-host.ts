@@ -90,7 +90,7 @@ export function createPeerHost(services: StoreServices, options: PeerHostOptions
     isSplitCheckIdle: () => tasks.splitCheck.pending === 0,
 
     mergeTargetOf: (regionId) => peers.get(regionId)?.merge?.target,
-    endMerged: (regionId, merged) => peers.get(regionId)?.endMerged(merged),
+    endMerged: (regionId, merged) => peers.get(regionId)?.destruction.endMerged(merged),
 
     isMergeTarget(regionId) {
       for (const { merge } of peers.values()) if (merge?.target?.id === regionId) return true;
@@ -122,7 +122,7 @@ export function createPeerHost(services: StoreServices, options: PeerHostOptions
 
     reloadPeer(regionId, install) {
       const peer = presentPeer(regionId);
-      peer.abandon('the data of the peer are damaged');
+      peer.destruction.abandon('the data of the peer are damaged');
       raftWorker.removePeer(regionId);
       raftWorker.addPeer(createAwaitingPeer(host, peer, install));
     },
@@ -152,7 +152,7 @@ function send(
   raftWorker.tell(message.regionId, { type: 'unreachable', toPeerId });
 }
 
-function cleanUpAfter(host: PeerHost, { isMerged, region, regionId }: Peer): void {
+function cleanUpAfter(host: PeerHost, { destruction: { isMerged }, region, regionId }: Peer): void {
   host.consistency.forget(regionId);
   host.reservedRegions.delete(regionId);
   // The data of a region that was merged belong to its neighbour.

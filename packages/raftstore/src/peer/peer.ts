@@ -1,18 +1,8 @@
-import { metapb, raft_serverpb } from '@flotilla/protocol';
-import {
-  appendThread,
-  applyThread,
-  leaseMsOf,
-  type Message,
-  type RawNode,
-  ReadLease,
-  type Role,
-  toWireMessage,
-} from '@flotilla/raft';
+import { metapb, type raft_serverpb } from '@flotilla/protocol';
+import { appendThread, applyThread, leaseMsOf, type Message, type RawNode, ReadLease, type Role } from '@flotilla/raft';
 import { epochOf, findPeer, isInitialized } from '@flotilla/region';
 import { type Logger, unreachable } from '@flotilla/runtime';
 import type { ApplyResult } from '../apply/message.ts';
-import { tellsOfDeletes, tellsOfFullDisk } from '../disk/full-disk.ts';
 import { considerSleep } from '../hibernation/hibernation.ts';
 import { Idleness } from '../hibernation/idleness.ts';
 import { wake, wakeFor } from '../hibernation/waking.ts';
@@ -22,13 +12,13 @@ import { MergeProgress } from '../merge/merge-progress.ts';
 import { hasSameStarts } from '../merge/possible-starts.ts';
 import type { RegionStart } from '../merge/region-start.ts';
 import type { PeerMessage } from '../raft-worker/message.ts';
-import { epochNotMatch, failed, outcomeUnknown, regionNotFound, serverIsBusy } from '../region-error.ts';
+import { failed, regionNotFound } from '../region-error.ts';
 import type { RegionTaskResult } from '../region-worker/message.ts';
 import type { SnapshotKey } from '../snapshot/snapshot-key.ts';
 import { splitAtBoundaries } from '../split/boundary-split.ts';
 import { BoundaryWatch } from '../split/boundary-watch.ts';
 import { SizeEstimate } from '../split/size-estimate.ts';
-import { abandonSplit, considerSplit, followSplitCheck } from '../split/split-check.ts';
+import { considerSplit, followSplitCheck } from '../split/split-check.ts';
 import { followSplit } from '../split/split-follow-up.ts';
 import { prepareSplit } from '../split/split-preparation.ts';
 import { RaftStoreError } from '../store-error.ts';
@@ -42,8 +32,10 @@ import { LeaderContact } from './leader-contact.ts';
 import { isBehind } from './leader-transfer.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { askSoonAfterStart, askWhetherMember } from './membership-ask.ts';
+import { sendRaftMessage } from './outgoing-message.ts';
 import { OutstandingApply } from './outstanding-apply.ts';
 import type { PeerContext } from './peer-context.ts';
+import { PeerDestruction } from './peer-destruction.ts';
 import type { PeerStorage } from './peer-storage.ts';
 import { doPeriodicDuties } from './periodic-duties.ts';
 import { ProposalQueue } from './proposal-queue.ts';
@@ -52,16 +44,10 @@ import { runRead } from './read-command.ts';
 import { ReadQueue } from './read-queue.ts';
 import { RegionFlow } from './region-flow.ts';
 import type { AppliedReplica } from './replica.ts';
+import { RoleWatch } from './role-watch.ts';
 import { followOrder } from './scheduler-order.ts';
 import type { SnapshotInstall } from './snapshot-install.ts';
-import {
-  abandonInstall,
-  advanceInstall,
-  beginInstall,
-  discardInstall,
-  failInstall,
-  resumeInstall,
-} from './snapshot-installer.ts';
+import { advanceInstall, beginInstall, discardInstall, failInstall, resumeInstall } from './snapshot-installer.ts';
 import { askForSnapshot } from './snapshot-request.ts';
 import type { SnapshotSource } from './snapshot-source.ts';
 import { Timetable } from './timetable.ts';
@@ -99,6 +85,7 @@ export class Peer implements AppliedReplica {
   readonly leaderContact: LeaderContact;
   readonly commitWatch: CommitWatch;
   readonly sizeEstimate: SizeEstimate;
+  readonly destruction: PeerDestruction = new PeerDestruction(this);
   readonly boundaries = new BoundaryWatch();
   readonly idleness: Idleness;
   readonly mergeProgress: MergeProgress;
@@ -116,18 +103,9 @@ export class Peer implements AppliedReplica {
   appliedTerm = 0;
   install: SnapshotInstall | undefined;
   merge: raft_serverpb.MergeState | undefined;
-  /** Whether the region has become part of its neighbour, which has the data. */
-  isMerged = false;
-  /** Set when the peer is to go: it takes part in nothing any more. */
-  isDestroying = false;
   #region: metapb.Region;
   #meta: metapb.Peer;
-  /** Whether the region's leader is this peer, as of the last Ready. */
-  #isLeader = false;
-  #leaderId = 0;
-  #leaderLostAtMs: number | undefined;
-  #term = 0;
-  #isUnheard = false;
+  readonly #roles = new RoleWatch(this);
 
   constructor(options: PeerOptions) {
     this.context = options.context;
@@ -181,6 +159,10 @@ export class Peer implements AppliedReplica {
     return this.context.damage.affects(this.#region);
   }
 
+  get isDestroying(): boolean {
+    return this.destruction.isDestroying;
+  }
+
   get isLeader(): boolean {
     return this.node.isLeader;
   }
@@ -191,12 +173,7 @@ export class Peer implements AppliedReplica {
   }
 
   get leaderlessMs(): number | undefined {
-    if (this.node.leader !== 0) return undefined;
-    // The loss is noted with the core's next ready.
-    if (this.#leaderId !== 0) return 0;
-    return this.#leaderLostAtMs === undefined
-      ? undefined
-      : Math.round(this.context.runtime.clock.monotonicMs() - this.#leaderLostAtMs);
+    return this.#roles.leaderlessMs;
   }
 
   get reportedLeader(): metapb.Peer | undefined {
@@ -314,7 +291,7 @@ export class Peer implements AppliedReplica {
       if (isLate) this.node.ping();
       this.node.tick();
     }
-    this.#followContact();
+    this.#roles.tick();
     doPeriodicDuties(this);
     considerSplit(this);
     considerSleep(this);
@@ -357,69 +334,11 @@ export class Peer implements AppliedReplica {
 
   /** Sends to another peer of the region; a message to one that nobody knows is dropped. */
   send(message: Message): void {
-    const toPeer = this.findPeer(message.to);
-    const wire = toWireMessage(message);
-    if (toPeer === undefined || wire === undefined) return;
-    // The range tells a store without this peer whether the peer it is asked to create would overlap another.
-    const introduces = message.type === 'MsgVote' || message.type === 'MsgPreVote' || message.type === 'MsgHeartbeat';
-    const raftMessage = raft_serverpb.RaftMessage.create({
-      regionId: this.regionId,
-      fromPeer: this.meta,
-      toPeer,
-      message: wire,
-      regionEpoch: this.region.regionEpoch,
-      startKey: introduces ? this.region.startKey : noKey,
-      endKey: introduces ? this.region.endKey : noKey,
-      joinsCalls: true,
-      isDamaged: this.isDamaged,
-      diskFull: tellsOfFullDisk(this),
-      deletesFollow: tellsOfDeletes(this, message),
-      isUnanswered: this.leaderContact.tellsOfSilence(message) || undefined,
-      isBehind: isBehind(this) || undefined,
-    });
-    if (message.type === 'MsgSnap') this.context.snapshots.send(raftMessage);
-    else this.context.send(raftMessage);
+    sendRaftMessage(this, message);
   }
 
-  /**
-   * Starts destroying this peer: the tombstone first, then the log, then the data. `finalEpoch` is the epoch in which
-   * it is a member no more, when it learned that from others.
-   */
   destroy(reason: string, finalEpoch?: metapb.RegionEpoch): void {
-    if (this.isDestroying) return;
-    this.isDestroying = true;
-    this.logger.info('destroying the peer', { reason });
-    for (const read of this.reads.drain()) read.reply(failed(regionNotFound(this.regionId)));
-    this.writes.refuse(regionNotFound(this.regionId));
-    for (const { reply } of this.proposals.drain()) reply(failed(outcomeUnknown('the peer was destroyed')));
-    abandonSplit(this);
-    this.outstanding.abandon();
-    if (this.context.regions.getById(this.regionId) !== undefined) this.context.regions.delete(this.regionId);
-    // Until its deletion is queued, nothing may put other data there.
-    if (this.isInitialized) this.context.reservedRegions.set(this.regionId, this.region);
-    else this.context.reservedRegions.delete(this.regionId);
-    abandonInstall(this);
-    this.context.apply({
-      type: 'destroy',
-      regionId: this.regionId,
-      peerId: this.meta.id,
-      region: this.#tombstoneRegion(),
-      finalEpoch,
-    });
-  }
-
-  /** Ends this peer, whose region has become part of `merged`: the tombstone is written, the data stay. */
-  endMerged(merged: metapb.Region): void {
-    if (this.isDestroying) return;
-    this.isDestroying = true;
-    this.isMerged = true;
-    this.logger.info('the region has become part of its neighbour', { neighbourId: merged.id });
-    for (const read of this.reads.drain()) read.reply(failed(epochNotMatch([merged])));
-    for (const { reply } of this.proposals.drain()) reply(failed(outcomeUnknown('the region was merged')));
-    abandonSplit(this);
-    abandonInstall(this);
-    this.context.regions.delete(this.regionId);
-    this.#destroyLog();
+    this.destruction.destroy(reason, finalEpoch);
   }
 
   #collectSnapshots(keys: readonly SnapshotKey[]): void {
@@ -457,20 +376,6 @@ export class Peer implements AppliedReplica {
       default:
         unreachable(result, 'region task result');
     }
-  }
-
-  /** A peer that never knew its region leaves its own id behind, so that no message brings it back. */
-  #tombstoneRegion(): metapb.Region {
-    return this.isInitialized ? this.region : { ...this.region, peers: [this.meta] };
-  }
-
-  /** Answers everything that waits, because the store closes or has failed. */
-  abandon(reason: string): void {
-    for (const read of this.reads.drain()) read.reply(failed(serverIsBusy(reason)));
-    this.writes.refuse(serverIsBusy(reason));
-    for (const { reply } of this.proposals.drain()) reply(failed(outcomeUnknown(reason)));
-    abandonSplit(this, reason);
-    this.outstanding.abandon();
   }
 
   /** Whether the peer is resuming a snapshot installation that a restart interrupted. The raft core does not know of it. */
@@ -544,20 +449,23 @@ export class Peer implements AppliedReplica {
         advanceInstall(this, 'finish');
         return;
       case 'tombstoned':
-        if (result.peerId === this.meta.id) this.#destroyLog();
+        if (result.peerId === this.meta.id) this.destruction.destroyLog();
         return;
       default:
         unreachable(result, 'apply result');
     }
   }
 
-  #destroyLog(): void {
-    // The apply worker has forgotten the region, and does not answer for entries that reached it afterwards.
-    this.outstanding.end();
-    const effect = { type: 'logDestroyed', peerId: this.meta.id } as const;
-    this.context.logWriter.add({ regionId: this.regionId, message: effect }, true, (batch) =>
-      this.storage.destroy(batch),
-    );
+  #followRole(role: Role): void {
+    const change = this.#roles.follow(role);
+    if (change === undefined) return;
+    const { isLeader } = this;
+    if (this.idleness.isAsleep) wake(this);
+    if (!isLeader && !this.reads.isEmpty) failReads(this);
+    this.#roles.report();
+    if (change !== 'elected') return;
+    this.timetable.heartbeatSoon();
+    splitAtBoundaries(this);
   }
 
   /** A command has been taken from the mailbox. */
@@ -566,39 +474,4 @@ export class Peer implements AppliedReplica {
     const { metrics, runtime } = this.context;
     metrics.propose.record(runtime.clock.monotonicMs() - receivedAtMs);
   }
-
-  #followRole(role: Role): void {
-    if (role === 'preCandidate') this.context.metrics.campaigns += 1;
-    const { isLeader, term } = this;
-    const leaderId = this.node.leader;
-    if (isLeader === this.#isLeader && leaderId === this.#leaderId && term === this.#term) return;
-    const gained = isLeader && !this.#isLeader;
-    this.#isLeader = isLeader;
-    if (leaderId !== this.#leaderId)
-      this.#leaderLostAtMs = leaderId === 0 ? this.context.runtime.clock.monotonicMs() : undefined;
-    this.#leaderId = leaderId;
-    this.#term = term;
-    if (this.idleness.isAsleep) wake(this);
-    if (!isLeader && !this.reads.isEmpty) failReads(this);
-    this.#reportLeader();
-    if (!gained) return;
-    this.context.metrics.electionsWon += 1;
-    this.timetable.heartbeatSoon();
-    splitAtBoundaries(this);
-  }
-
-  #followContact(): void {
-    this.leaderContact.tick();
-    const { isUnheard } = this.leaderContact;
-    if (isUnheard === this.#isUnheard) return;
-    this.#isUnheard = isUnheard;
-    this.#reportLeader();
-  }
-
-  #reportLeader(): void {
-    const { isLeader: isLocal, regionId, reportedLeader: leader, term } = this;
-    this.context.feeds.leadership.add({ regionId, term, leader, isLocal });
-  }
 }
-
-const noKey = new Uint8Array(0);

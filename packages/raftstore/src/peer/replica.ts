@@ -104,7 +104,7 @@ export interface Replica {
   append(message: Message): void;
   /** Answers the reads whose index is applied. */
   runReads(): void;
-  /** Starts destroying this peer; see `Peer.destroy`. */
+  /** Starts destroying this peer; see `PeerDestruction.destroy`. */
   destroy(reason: string, finalEpoch?: metapb.RegionEpoch): void;
 }
 

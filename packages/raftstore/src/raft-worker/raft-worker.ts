@@ -130,7 +130,7 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
 
   /** Answers what waits in every peer, and in the batch that a failure cut off, because the store closes or has failed. */
   abandon(reason: string): void {
-    for (const peer of this.#peers.values()) peer.abandon(reason);
+    for (const peer of this.#peers.values()) peer.destruction.abandon(reason);
     for (const message of this.#inHand) {
       if (message.type !== 'peer' || !wantsAnswer(message.message)) continue;
       answerIfOpen(message.message.reply, failed(outcomeUnknown(reason)));
