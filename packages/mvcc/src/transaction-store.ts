@@ -1,8 +1,7 @@
 import { DamageError, type Engine } from '@flotilla/engine';
 import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
-import { noteWait, type Runtime } from '@flotilla/runtime';
-import { hasTimeToLive, laterOf, leaderTimestamp, withFixedExpiry } from '@flotilla/txn-format';
+import type { Runtime } from '@flotilla/runtime';
 import { BackgroundScans } from './background-scans.ts';
 import { type ClusterFeatures, featuresOf, type HistoryFamilySource } from './cluster-features.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
@@ -12,18 +11,16 @@ import { GarbageCollector } from './garbage/garbage-collector.ts';
 import type { CollectionBookmark } from './garbage/region-collection.ts';
 import { removeRows } from './garbage/row-removal.ts';
 import { type CatalogSource, SchemaVersions } from './indexes/schema-versions.ts';
-import { lockInfoOf, retryableError, takenError } from './key-error.ts';
+import { lockInfoOf } from './key-error.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
 import { NearbyReads, type WatermarkSource } from './nearby/nearby-reads.ts';
-import { isPatch, PatchWriter } from './patches/patch-writer.ts';
+import { Prewrites } from './prewrites.ts';
 import { openPushdownWorker } from './pushdown/pushdown-worker.ts';
 import { RegionPushdown } from './pushdown/region-pushdown.ts';
-import { ReadCheck } from './read-check.ts';
-import { type Change, contextOf, emptyContext, RegionSteps } from './region-steps.ts';
+import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
-import { notePrewrite } from './request-span.ts';
 import { answerReservation } from './reservation-requests.ts';
 import type { KeptKey, KeyReservations } from './reservations/key-reservations.ts';
 import type { SchedulerTime } from './scheduler-time.ts';
@@ -31,7 +28,6 @@ import { SnapshotReads } from './snapshot-reads.ts';
 import { commit, commitEach, resolveKey } from './steps/commit.ts';
 import { checkSecondaryLocks, heartBeat } from './steps/liveness.ts';
 import { pessimisticLock, pessimisticRollback } from './steps/pessimistic.ts';
-import { lockToAwait, type PrewriteFacts, prewrite } from './steps/prewrite.ts';
 import { batchRollback } from './steps/rollback.ts';
 import { findChange, findChangedKey } from './steps/scan.ts';
 import { checkTxnStatus } from './steps/status.ts';
@@ -71,11 +67,6 @@ export interface TransactionStoreOptions {
   readonly pushdownWorker?: 'inline' | 'thread' | undefined;
 }
 
-/** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
-const maxPrewriteWaitMs = 100;
-
-const noTimestamp = retryableError('the leader gets no timestamp from the scheduler');
-
 const openEnd = new Uint8Array(0);
 
 /**
@@ -102,7 +93,7 @@ export class TransactionStore {
   readonly #steps: RegionSteps;
   readonly #reads: SnapshotReads;
   readonly #pushdown: RegionPushdown;
-  readonly #patches: PatchWriter;
+  readonly #prewrites: Prewrites;
   readonly #backgroundScans: BackgroundScans;
   readonly #waits: WaitTable;
   readonly #reservations: KeyReservations;
@@ -148,7 +139,7 @@ export class TransactionStore {
     this.time = this.#steps.schedulerTime;
     this.#reservations = this.#steps.reservations;
     const writer = new EntryWriter(this.#steps);
-    this.#patches = new PatchWriter(this.#steps);
+    this.#prewrites = new Prewrites(this.#steps, this.#counts, (request) => this.awaitUnlock(request));
     this.#reads = new SnapshotReads(this.#steps, writer, this.#counts);
     const worker = kvEngine && openPushdownWorker(pushdownWorker, kvEngine, runtime);
     this.#pushdown = new RegionPushdown(this.#steps, this.#reads, worker);
@@ -171,6 +162,7 @@ export class TransactionStore {
   /** Answers clients that wait for locks. */
   close(): void {
     this.#isClosed = true;
+    this.#prewrites.close();
     this.#reservations.close();
     this.#steps.waiters.wakeAll();
     this.entries.close();
@@ -237,99 +229,8 @@ export class TransactionStore {
     return this.#pushdown.scan(request);
   }
 
-  async prewrite(asked: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {
-    // The run under an aborted reservation may have no lock yet, whose rollback would stop it.
-    const age = this.#reservations.of(asked)?.age;
-    if (age !== undefined && this.#steps.notes.isAbortOrdered(age))
-      return kvrpcpb.PrewriteResponse.create({ errors: [retryableError('an operator has aborted the transaction')] });
-    if (asked.mutations.some(isPatch)) return this.#commitPatches(asked);
-    let request = asked;
-    if (asked.minCommitTs === leaderTimestamp) {
-      const fresh = await this.#steps.freshTimestamp();
-      if (fresh === undefined) return kvrpcpb.PrewriteResponse.create({ errors: [noTimestamp], lacksTimestamp: true });
-      request = { ...asked, minCommitTs: fresh + 1n };
-    }
-    let computed = 0n;
-    let lock: kvrpcpb.LockInfo | undefined;
-    const keys = request.mutations.map(({ key }) => key);
-    // A transaction that has locked keys for update has more to lose, and first waits briefly.
-    const givesWay = request.givesWay === true && !request.mutations.some(({ pessimistic }) => pessimistic);
-    const check = request.reads && new ReadCheck(this.#steps, request, request.reads);
-    const step: Change<kvrpcpb.PrewriteResponse> = {
-      keys,
-      whenLatched: (held) => check?.whenLatched(held),
-      whenEntered: () => {
-        if (request.maxCommitTs > 0n) this.#steps.knowledge.doubtReadsFrom(request.maxCommitTs);
-      },
-      decide: (scope, view) => {
-        notePrewrite(view.meter, request);
-        const facts = this.#factsFor(request, view, check && (() => check.verdict(scope, view)));
-        const outcome = prewrite(withExpiries(request, facts.nowMs), scope, facts);
-        computed = outcome.computed;
-        lock = lockToAwait(request, outcome.response, scope);
-        return outcome.response;
-      },
-      computed: () => computed,
-      whenReserved: givesWay ? (kept) => kvrpcpb.PrewriteResponse.create(this.#giveWay(kept)) : undefined,
-      addsData: request.mutations.some(({ op }) => op === kvrpcpb.Op.Put),
-      isFinal: (decided) => hasOnlyConflicts(decided) || lock !== undefined,
-      needsSafePoint: true,
-    };
-    const { create } = kvrpcpb.PrewriteResponse;
-    const change = () => this.#steps.change(request, create, step);
-    const response = await (check?.around(change) ?? change());
-    this.#counts.prewritten(response);
-    if (response.regionError !== undefined) return response;
-    if (lock !== undefined) return this.#prewriteBehind(lock, asked);
-    if (request.endsClaim === true && response.errors.length === 0)
-      this.#reservations.end(this.#reservations.of(request));
-    return response;
-  }
-
-  async #commitPatches(request: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {
-    const response = await this.#patches.commit(request);
-    this.#counts.prewritten(response);
-    if (request.endsClaim === true && response.onePcCommitTs > 0n)
-      this.#reservations.end(this.#reservations.of(request));
-    return response;
-  }
-
-  #giveWay({ reservation, key }: KeptKey): { readonly errors: kvrpcpb.KeyError[] } {
-    reservation.noteInTheWay();
-    this.#counts.add('conflicts');
-    return { errors: [takenError(key)] };
-  }
-
-  #factsFor(
-    { hasNoSnapshot, isRepeated, startVersion }: kvrpcpb.PrewriteRequest,
-    view: RegionView,
-    checkReads?: PrewriteFacts['checkReads'],
-  ): PrewriteFacts {
-    const { knowledge, maxReadTs } = this.#steps;
-    const memory = knowledge.memory(view);
-    // The first copy may still come, and then has to find this one's commit.
-    if (isRepeated === true) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, startVersion);
-    return {
-      maxReadTs: knowledge.knowsReads(view) ? maxReadTs.value : undefined,
-      nowMs: this.#steps.nowMs(),
-      mayBeApplied: hasNoSnapshot !== true || startVersion <= knowledge.mayBeAppliedUpTo(view),
-      checkReads,
-    };
-  }
-
-  async #prewriteBehind(
-    { key, lockVersion }: kvrpcpb.LockInfo,
-    request: kvrpcpb.PrewriteRequest,
-  ): Promise<kvrpcpb.PrewriteResponse> {
-    const { clock } = this.#steps.runtime;
-    const waitMs = Math.min(request.waitMs, maxPrewriteWaitMs);
-    const beganMs = clock.monotonicMs();
-    noteWait(request.context);
-    await this.awaitUnlock(kvrpcpb.AwaitUnlockRequest.create({ context: request.context, key, lockVersion, waitMs }));
-    const waitedMs = clock.monotonicMs() - beganMs;
-    const leftMs = this.#isClosed ? 0 : Math.floor(waitMs - waitedMs);
-    const response = await this.prewrite({ ...request, waitMs: Math.max(0, leftMs) });
-    return { ...response, lockWaitMs: Math.round(waitedMs) + (response.lockWaitMs ?? 0) };
+  prewrite(request: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {
+    return this.#prewrites.prewrite(request);
   }
 
   async commit(request: kvrpcpb.CommitRequest): Promise<kvrpcpb.CommitResponse> {
@@ -415,7 +316,8 @@ export class TransactionStore {
     };
     const decide = (scope: RequestScope) => pessimisticLock(request, scope);
     const { create } = kvrpcpb.PessimisticLockResponse;
-    const whenReserved = request.givesWay === true ? (kept: KeptKey) => create(this.#giveWay(kept)) : undefined;
+    const whenReserved =
+      request.givesWay === true ? (kept: KeptKey) => create(this.#prewrites.giveWay(kept)) : undefined;
     const step = { keys, whenEntered, decide, whenReserved, needsSafePoint: true };
     const response = await this.#steps.change(request, create, step);
     this.#counts.failed(response.errors[0]);
@@ -565,24 +467,4 @@ export class TransactionStore {
     };
     return (await this.#steps.change({ context }, create, { keys: [], decide, isFinal: () => true })).regionError;
   }
-}
-
-/**
- * A conflict is a commit or rollback that has been applied, and is never taken back. After a failed precondition the client reads, and
- * giving way is never wrong.
- */
-function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {
-  return (
-    errors.length > 0 && errors.every(({ conflict, takenKey }) => conflict !== undefined || takenKey !== undefined)
-  );
-}
-
-/** Turns the times to live of a prewrite's entries into expiries. */
-function withExpiries(request: kvrpcpb.PrewriteRequest, nowMs: number): kvrpcpb.PrewriteRequest {
-  if (!request.mutations.some(({ key, value }) => isEntryKey(key) && hasTimeToLive(value))) return request;
-  const mutations = request.mutations.map((one) => {
-    const value = isEntryKey(one.key) ? withFixedExpiry(one.value, nowMs) : one.value;
-    return value === one.value ? one : { ...one, value };
-  });
-  return { ...request, mutations };
 }
