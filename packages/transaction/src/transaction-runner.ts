@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { currentCall, during, type RawClientConfig, type StoreChannels } from '@flotilla/client';
+import { currentCall, type RawClientConfig, type StoreChannels } from '@flotilla/client';
 import { type CallKind, type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import {
   type CollectionCalls,
@@ -12,7 +12,6 @@ import {
 } from '@flotilla/collection';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
 import {
-  backoffMs,
   type CloseOptions,
   CloseWaits,
   Closing,
@@ -24,7 +23,6 @@ import { ClusterVersionTracker, type SchedulerClient } from '@flotilla/scheduler
 import type { Many } from '@flotilla/txn-client';
 import {
   admit,
-  type Beginning,
   type BeginOptions,
   CallTime,
   type ClientDependencies,
@@ -43,10 +41,8 @@ import {
   NearbyReader,
   NearbyReplicas,
   optionCheck,
-  PreconditionError,
   type ReadView,
   RegionRequests,
-  Reservation,
   resolveTransactionConfig,
   routingConfigOf,
   SecondaryCommits,
@@ -59,6 +55,7 @@ import {
   toTransactionError,
 } from '@flotilla/txn-client';
 import { readerAt } from './past-snapshot.ts';
+import { Retries, type Run } from './retries.ts';
 
 /** The dependencies of a client of transactions. */
 export interface TransactionClientOptions extends ClusterReach {
@@ -126,12 +123,6 @@ export const transactionWeight = 2;
 
 /** The program goes on with a snapshot, or a transaction that it ends by hand, after the call that has begun it. */
 const opening: CallKind = { line: 'others', isRequestsOnly: true };
-
-/** What a transaction knows of the call that runs it. */
-type Run = Pick<
-  Beginning,
-  'attempt' | 'isRepeatable' | 'mayAssume' | 'reservation' | 'timeOfRuns' | 'isOfProgram' | 'isOfLibrary'
->;
 
 const byHand: Run = { attempt: 1, isRepeatable: false };
 
@@ -251,98 +242,35 @@ export class TransactionRunner<Data> {
     time: CallTime,
     plan: RunPlan,
   ): Promise<Result> {
-    const { config, runtime } = this.deps;
+    const { clock } = this.deps.runtime;
     const { isOfProgram = false } = plan;
-    let reservation: Reservation | undefined;
-    let age: bigint | undefined;
-    let hadSnapshot = false;
+    const retries = new Retries(this.deps, attempts, time, isOfProgram);
     try {
-      for (let attempt = 1; ; attempt += 1) {
-        const call = attempt === 1 ? time : time.renewed();
-        const beganMs = runtime.clock.monotonicMs();
-        const skipsSnapshot = attempt === 1 && plan.beginsWithoutSnapshot === true;
-        let tx = skipsSnapshot ? this.#beginWithoutSnapshot(options, call) : undefined;
-        if (tx === undefined) {
-          const isRepeatable = attempt < attempts;
-          // A failed precondition costs a run, and that happens once in a call.
-          const mayAssume = isRepeatable && !hadSnapshot && reservation === undefined;
-          hadSnapshot = true;
-          const run = {
-            attempt,
-            isRepeatable,
-            mayAssume,
-            reservation,
-            timeOfRuns: time,
-            isOfProgram,
-            isOfLibrary: !isOfProgram,
-          };
-          tx = await this.#begin(options, run, call);
-        }
+      while (true) {
+        const call = retries.isFirstRun ? time : time.renewed();
+        const beganMs = clock.monotonicMs();
+        const skipsSnapshot = retries.isFirstRun && plan.beginsWithoutSnapshot === true;
+        const tx =
+          (skipsSnapshot ? this.#beginWithoutSnapshot(options, call) : undefined) ??
+          (await this.#begin(options, retries.runWithSnapshot(), call));
         currentCall()?.noteRun();
-        age ??= tx.snapshotVersion as bigint;
+        retries.noteBegun(tx.snapshotVersion as bigint);
         try {
           const result = await (isOfProgram ? runAsClosure(this.home, () => body(tx)) : body(tx));
           await tx.commit();
           return result;
         } catch (error) {
-          const runMs = runtime.clock.monotonicMs() - beganMs;
-          reservation?.release();
+          const runMs = clock.monotonicMs() - beganMs;
+          retries.release();
           const rollback = tx.rollback();
           this.#follow(rollback);
-          await time
-            .renewed()
-            .waitFor('the rollback', () => Promise.all([rollback, reservation?.settle()]))
-            .catch(() => {});
-          const failure = tx.error;
-          if (failure !== undefined) failure.attempts = attempt;
-          const isOurs = failure?.isLostRace === true && comesFrom(error, failure);
-          if (isOurs && reservation?.failure !== undefined)
-            throw Object.assign(reservation.failure, { attempts: attempt });
-          if (!isOurs || attempt >= attempts) throw error;
-          // A failed precondition is the only conflict that needs no other transaction.
-          if (attempt >= config.lockAheadAfter && !(failure instanceof PreconditionError))
-            reservation = (reservation ?? new Reservation(age, this.deps, isOfProgram)).add(
-              tx.usedKeys,
-              runMs,
-              failure.key,
-            );
-          const lostAtMs = time.spentMs;
-          const mayRun = await during('lock', this.#awaitRun(attempt, reservation, time));
-          time.heldUpBy(() => failure);
-          if (mayRun) continue;
-          const waitedMs = Math.round(time.spentMs - lostAtMs);
-          if (reservation && waitedMs > 0)
-            failure.message += `; waited for ${waitedMs} ms in line for the keys of the lost run`;
-          time.named(failure);
-          throw error;
+          await retries.settle(rollback);
+          await retries.awaitNext(error, tx, runMs);
         }
       }
     } finally {
-      reservation?.release();
+      retries.release();
     }
-  }
-
-  /**
-   * Waits for the run that follows a lost one. Resolves with false if the time is over.
-   *
-   * @throws {TransactionError} with code `lockTimeout` or `cancelled`.
-   */
-  async #awaitRun(lostRuns: number, reservation: Reservation | undefined, time: CallTime): Promise<boolean> {
-    const { config, runtime } = this.deps;
-    const isOver = (): boolean => time.waitLeftMs === 0 || time.isTooLateToAsk;
-    // Where no reservation of further keys helps, only this pause keeps the transactions of different clients apart.
-    const isHelped = reservation?.hasGrown === true;
-    if (lostRuns > 1 && !isHelped && !isOver()) {
-      const policy = { backoffInitialMs: config.retryInitialMs, backoffMaxMs: config.retryMaxMs };
-      const delayMs = Math.min(time.remainingMs, backoffMs(lostRuns - 1, policy, runtime.random));
-      await runtime.timers.sleep(delayMs, time.options.signal).catch(() => {});
-    }
-    time.throwIfCancelled();
-    if (isOver()) return false;
-    const outcome = await reservation?.take(time).catch((cause: unknown) => {
-      throw Object.assign(time.explain(cause), { attempts: lostRuns });
-    });
-    return outcome !== 'late' && !isOver();
   }
 
   async begin(given: BeginOptions = {}): Promise<Transaction<Data> & JoinCalls> {
@@ -468,15 +396,6 @@ export class TransactionRunner<Data> {
 
 function rethrow(error: unknown): never {
   throw toTransactionError(error);
-}
-
-/** Whether an error is the transaction's own, or was thrown because of it. */
-function comesFrom(error: unknown, failure: TransactionError): boolean {
-  for (let current = error, depth = 0; depth < 8; depth += 1) {
-    if (current === failure) return true;
-    current = (current as Error | undefined)?.cause;
-  }
-  return false;
 }
 
 /** What a schema change needs of a client. */
