@@ -32,8 +32,7 @@ export function ArchiveCard({ archive }: { readonly archive: ArchiveGlance }) {
               </>
             ) : (
               <>
-                <code>flotilla archive list</code> shows the times. A writer of release 0.5 does not report them to the
-                console.
+                <code>flotilla archive list</code> shows the times.
               </>
             ))}
         </dd>

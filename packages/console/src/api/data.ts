@@ -119,20 +119,6 @@ export interface DataValue extends EntryFacts {
   readonly value: string | null;
 }
 
-/**
- * The body of `POST /api/data/put`. `before` is the value that was shown, `null` for none: if the key has another value by now, nothing is
- * written.
- */
-export interface DataPut extends DataDelete {
-  readonly value: string;
-}
-
-/** The body of `POST /api/data/delete`. */
-export interface DataDelete {
-  readonly key: string;
-  readonly before: string | null;
-}
-
 /** The body of `POST /api/data/delete` in a collection. If the key has another version by now, nothing is changed. */
 export interface EntryDelete {
   readonly in: string;

@@ -86,7 +86,7 @@ export interface ArchiveGlance {
   readonly isBackingUp: boolean;
   /** The store whose node writes the archive. */
   readonly storeId: number;
-  /** The times that can be restored, the earliest first, as far as the writer knows. A writer of release 0.5.0 tells none. */
+  /** The times that can be restored, the earliest first, as far as the writer knows. */
   readonly restorable: readonly { readonly fromMs: number; readonly toMs: number }[];
 }
 

@@ -149,12 +149,6 @@ export interface Settings {
   readonly settings: readonly SettingView[];
 }
 
-/** The body of `POST /api/settings/preview`. */
-export interface SettingChange {
-  readonly name: string;
-  readonly value: string;
-}
-
 /** The answer of `POST /api/settings/preview`: the moves that the change would cause. Nothing is changed. */
 export interface SettingPreview {
   readonly moves: readonly string[];

@@ -22,7 +22,7 @@ export interface SplitPart {
   readonly partings: readonly schedulerpb.KeySample[];
 }
 
-/** For a store of release 0.5, which samples no commits. */
+/** The price of a split that parts no commits. */
 export const noPrice: SplitPrice = { partings: [], affordableShare: 0 };
 
 /** The affordable share where every store has a replica. A split then spreads only the leader's work, and every store bears what it adds. */
