@@ -10,7 +10,7 @@ import {
 } from '@flotilla/runtime';
 import { checkMs, TransactionError } from '@flotilla/txn-client';
 import { readableTextOf, tuplePartsOf, tupleTextOf } from '@flotilla/txn-format';
-import { withTemporalTexts } from './values/temporal-parts.ts';
+import { withTemporalTexts } from './temporal-parts.ts';
 
 /** Options accepted by every call of a collection. */
 export interface CollectionCallOptions {

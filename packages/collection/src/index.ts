@@ -105,6 +105,7 @@ export {
 export { path } from './rows/path.ts';
 export type { GroupBy, Where } from './rows/where-calls.ts';
 export { outsideClosures, refusalInClosure, refuseInClosures, runAsClosure } from './running-closures.ts';
+export { withTemporalTexts } from './temporal-parts.ts';
 export {
   type CollectionKinds,
   type CollectionSample,
@@ -122,7 +123,6 @@ export { tupleOfText, valueOfText } from './text/value-text.ts';
 export { misfitOfWhere } from './text/where-misfit.ts';
 export { needsQuotes, whereOfTexts } from './text/where-text.ts';
 export { encodeStructured, structuredText, textOfValue } from './values/structured-value.ts';
-export { withTemporalTexts } from './values/temporal-parts.ts';
 export { decodeTuple, encodeTuple, type TupleKey } from './values/tuple-key.ts';
 export { bytesOfText, type ValueCodec } from './values/value-codec.ts';
 export type { InputOf, OutputOf, ValueSchema } from './values/value-schema.ts';

@@ -14,7 +14,7 @@ import { withExpiry } from './entries/write-expiry.ts';
 import type { IndexWorkOptions } from './indexes/index-calls.ts';
 import type { IndexDependencies } from './indexes/index-dependencies.ts';
 import { reporterOf, workOptions } from './indexes/index-management.ts';
-import { isSameValue } from './values/temporal-parts.ts';
+import { isSameValue } from './temporal-parts.ts';
 import { bytesOfText } from './values/value-codec.ts';
 
 /** The options of `rewrite`. `timeoutMs` is the time of each piece. */

@@ -8,11 +8,16 @@
 //
 //   27(["Temporal.Duration", years, months, …, nanoseconds])      27(["Temporal.PlainTime", text of RFC 9557])
 import { type DecodeOptions, objectToTokens, Token, Type } from 'cborg';
-import { temporalNames } from './values/kind.ts';
-import { nanosecondsOf } from './values/order.ts';
 
 /** The classes of Temporal that structured values keep. */
-export const keptTemporalNames = [...temporalNames, 'Duration'] as const;
+export const keptTemporalNames = [
+  'Instant',
+  'ZonedDateTime',
+  'PlainDate',
+  'PlainDateTime',
+  'PlainTime',
+  'Duration',
+] as const;
 
 /** The name of such a class. */
 export type KeptTemporalName = (typeof keptTemporalNames)[number];
@@ -35,7 +40,6 @@ const tags = { object: 27, days: 100, time: 1001 } as const;
 const keys = { seconds: 1, nanoseconds: -9, zone: -10, suffixes: -11 } as const;
 const isoCalendar = 'iso8601';
 const secondNanos = 1_000_000_000n;
-const dayNanos = 86_400n * secondNanos;
 const namesByTag = new Map<unknown, KeptTemporalName>(keptTemporalNames.map((name) => [`Temporal.${name}`, name]));
 
 /** The class of a value, if it is among `keptTemporalNames`. */
@@ -73,7 +77,7 @@ export const temporalDecoders: NonNullable<DecodeOptions['tags']> = {
 function taggedContentOf(name: KeptTemporalName, value: object): [tag: number, content: unknown] {
   if (name === 'Instant' || name === 'ZonedDateTime') return [tags.time, timeFieldsOf(value as Temporal.Instant)];
   if (name === 'PlainDate' && (value as Temporal.PlainDate).calendarId === isoCalendar)
-    return [tags.days, Number(nanosecondsOf(value as Temporal.PlainDate) / dayNanos)];
+    return [tags.days, (value as Temporal.PlainDate).since('1970-01-01').days];
   const operands =
     name === 'Duration' ? durationUnits.map((unit) => (value as Temporal.Duration)[unit]) : [String(value)];
   return [tags.object, [`Temporal.${name}`, ...operands]];

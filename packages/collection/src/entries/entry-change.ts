@@ -5,7 +5,7 @@ import { isPlainObject } from '@flotilla/runtime';
 import { type BytePair, TransactionError } from '@flotilla/txn-client';
 import { contentOf, incremented } from '@flotilla/txn-format';
 import { invalid, shown, shownKind } from '../call-options.ts';
-import { isSameValue } from '../values/temporal-parts.ts';
+import { isSameValue } from '../temporal-parts.ts';
 import type { CollectionShape } from './collection-shape.ts';
 import { type Increment, placeOf, refusalError } from './increment-bounds.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';

@@ -1,8 +1,8 @@
 import { types } from 'node:util';
 import { temporalNames } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
-import { temporalOfOperand } from '../text/time-text.ts';
 import { textOfValue } from '../values/structured-value.ts';
+import { temporalOfOperand } from '../values/temporal-operand.ts';
 import type { IndexInfo, IndexPart } from './index-calls.ts';
 
 /**

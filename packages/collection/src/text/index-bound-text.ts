@@ -4,7 +4,7 @@
 import { decodedContent, type KeptTemporalName, kindOf, namesOf, valueAt } from '@flotilla/txn-format';
 import { fieldsOfTexts } from '../indexes/field-text.ts';
 import type { IndexInfo, IndexPart } from '../indexes/index-calls.ts';
-import { temporalOf } from '../values/temporal-parts.ts';
+import { temporalOf } from '../temporal-parts.ts';
 import type { CollectionSample } from './collection-kinds.ts';
 import { dateOfIso, dateOfText, exactSpellingsOf, looksLikeTime } from './time-text.ts';
 

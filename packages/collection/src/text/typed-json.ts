@@ -10,8 +10,9 @@ import { types } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime';
 import { keptTemporalNameOf, keptTemporalNames } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
-import { temporalOf, temporalOperandOf } from '../values/temporal-parts.ts';
-import { dateOfIso, temporalForms } from './time-text.ts';
+import { temporalOf, temporalOperandOf } from '../temporal-parts.ts';
+import { temporalForms } from '../values/temporal-operand.ts';
+import { dateOfIso } from './time-text.ts';
 import { typedArrayOf, typedArrays } from './value-text.ts';
 
 const noValue = Symbol('no value');

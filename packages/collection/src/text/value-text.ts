@@ -1,9 +1,11 @@
 // Reads values as tools show them: JSON, and the notation in which Node prints a structured value. Nothing is evaluated.
+
 import { type KeptTemporalName, keptTemporalNames } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import { fieldOfText } from '../indexes/field-text.ts';
+import { temporalOfOperand } from '../values/temporal-operand.ts';
 import { encodeTuple, type TupleKey } from '../values/tuple-key.ts';
-import { dateOfText, temporalOfOperand } from './time-text.ts';
+import { dateOfText } from './time-text.ts';
 
 /** The functions that a text may call, by their names. */
 export type TextCalls = ReadonlyMap<string, (...operands: never[]) => unknown>;

@@ -2,7 +2,7 @@
 
 import { inspect } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime';
-import { withTemporalTexts } from './temporal-parts.ts';
+import { withTemporalTexts } from '../temporal-parts.ts';
 
 /**
  * For each element of `after`, the position of its origin in `before`; `undefined` for a new element, and for one that is in doubt.

@@ -11,7 +11,7 @@ import {
   keptTemporalNameOf,
   structuredContent,
 } from '@flotilla/txn-format';
-import { withTemporalTexts } from './temporal-parts.ts';
+import { withTemporalTexts } from '../temporal-parts.ts';
 import { encodeExactly, instanceText, isOfBuiltIn, isPlainArray, type ValueFormat } from './value-flaw.ts';
 
 const typedArrays = /^((Big)?(Int|Uint)(8|16|32|64)|Uint8Clamped|Float(32|64))Array$/;

@@ -7,8 +7,8 @@
 import { types } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime';
 import { invalid } from '../call-options.ts';
+import { isSameValue } from '../temporal-parts.ts';
 import { originsOf } from './element-origins.ts';
-import { isSameValue } from './temporal-parts.ts';
 import { pathOf } from './value-flaw.ts';
 import { copyOf, elementsOf, fieldOf, objectsIn, type Path, placeOf, withElements } from './value-parts.ts';
 import type { SchemaResult, ValueSchema } from './value-schema.ts';

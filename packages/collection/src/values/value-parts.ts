@@ -2,7 +2,7 @@
 
 import { types } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime';
-import { isSameValue } from './temporal-parts.ts';
+import { isSameValue } from '../temporal-parts.ts';
 import { isOfBuiltIn, isPlainArray, pathOf, strayKeyOf } from './value-flaw.ts';
 
 /** The way to a part of a value. */

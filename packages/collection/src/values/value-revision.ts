@@ -9,7 +9,7 @@ import { types } from 'node:util';
 import { asDate } from '@flotilla/runtime';
 import type { SchemaIssue } from '@flotilla/txn-client';
 import { invalid } from '../call-options.ts';
-import { isSameValue } from './temporal-parts.ts';
+import { isSameValue } from '../temporal-parts.ts';
 import { pathOf } from './value-flaw.ts';
 import { copyOf, leftOut, merged, opened, type Path, partAt, placeOf, storedPartsOf } from './value-parts.ts';
 import { outputOf, type SchemaResult, stepsOf, type ValueSchema } from './value-schema.ts';
