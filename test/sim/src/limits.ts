@@ -154,7 +154,9 @@ export class DrawnCluster extends TestCluster {
     const isDiskSlow = (options.syncMs?.max ?? 0) > quickSyncMs;
     const draw = (table: Readonly<Record<string, Choices>>) =>
       options.hasDefaultLimits ? {} : drawLimits(options.seed, table, isDiskSlow);
-    const [engineLimits, transactionLimits, config] = [draw(engine), draw(transaction), draw(raftstore)];
+    const [engineLimits, config] = [draw(engine), draw(raftstore)];
+    // Users' ranges are large enough to be cached, and those of a seed are not. So a seed with default limits caches any range.
+    const transactionLimits = options.hasDefaultLimits ? { minRowsPerChunk: 0 } : draw(transaction);
     const machineConfig = coordinates ? draw(coordination) : {};
     const clientLimits = sharesClients ? draw(client) : {};
     const floodedLimit = createSeededRandom(options.seed).fork('flooded door').integer(2, 9) * (isDiskSlow ? 4 : 1);
