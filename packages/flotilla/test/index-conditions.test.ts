@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { allOf, gt, gte, lt, lte, open, path } from '../src/index.ts';
+import { allOf, gt, gte, lt, lte, open, type Page, path, type TupleKey } from '../src/index.ts';
 import { closedAfterTest } from './databases.ts';
 
 const noon = Date.parse('2026-05-01T12:00Z');
@@ -171,6 +171,77 @@ test('a limit of tuple keys matches only parts of its own kind', async () => {
   expect(await parts({ after: ['ada', 'today'] })).toEqual([5, 50, true]);
   expect(await log.clear({ equals: 'ada', lt: 0 })).toBe(0);
   expect(await log.clear({ prefix: ['ada'], after: ['ada', 'today'] })).toBe(0);
+});
+
+test('limits of tuple keys compare numbers and bigints by value, in every call that takes a range', async () => {
+  const db = closedAfterTest(await open(':memory:'));
+  const number = fc.constantFrom(...numbers, -5.5, -5n, -0, 0n, 6n, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY);
+  const cases = fc.record({
+    parts: fc.array(number, { minLength: 8, maxLength: 16 }),
+    limits: fc.array(fc.tuple(fc.constantFrom('gt', 'gte', 'lt', 'lte'), number), { minLength: 1, maxLength: 2 }),
+    reverse: fc.boolean(),
+  });
+  type Part = number | bigint;
+  const holds = {
+    gt: (part: Part, limit: Part) => part > limit,
+    gte: (part: Part, limit: Part) => part >= limit,
+    lt: (part: Part, limit: Part) => part < limit,
+    lte: (part: Part, limit: Part) => part <= limit,
+  };
+  let runs = 0;
+  const property = fc.asyncProperty(cases, async ({ limits, parts, reverse }) => {
+    const log = db.collection<{ n: number }, TupleKey>(`log${runs++}`, { keys: 'tuple' });
+    const bounds = { equals: 'ada', ...Object.fromEntries(limits) };
+    const [watch, changes] = [log.watch(bounds), db.changes([{ collection: log, ...bounds }])];
+    await db.transaction(async (tx) => {
+      for (const [n, part] of [...parts, 'today', true].entries()) tx.in(log).put(['ada', part, n], { n });
+    });
+    const all = await Array.fromAsync(log.keys());
+    const isWithin = (part: unknown) =>
+      (typeof part === 'number' || typeof part === 'bigint') &&
+      new Map(limits).entries().every(([name, limit]) => holds[name](part, limit));
+    const ascending = all.filter(([, part]) => isWithin(part));
+    const wanted = reverse ? ascending.toReversed() : ascending;
+    const keysOf = (entries: readonly { key: unknown }[]) => entries.map(({ key }) => key);
+    const range = { ...bounds, reverse };
+    {
+      await using tx = await db.begin();
+      for (const view of [log, tx.in(log)] as (typeof log)[]) {
+        for (const more of [{}, { where: { n: gte(0) } }]) {
+          expect(await Array.fromAsync(view.keys({ ...range, ...more }))).toEqual(wanted);
+          expect(keysOf(await Array.fromAsync(view.scan({ ...range, ...more, limit: 4 })))).toEqual(wanted.slice(0, 4));
+          expect(await view.count({ ...bounds, ...more })).toBe(wanted.length);
+        }
+        const sum = wanted.reduce((total, [, , n]) => total + (n as number), 0);
+        expect(await view.aggregate({ ...bounds, sum: 'n' })).toEqual({ count: wanted.length, sum });
+        const paged: unknown[] = [];
+        for (let cursor: string | undefined = ''; cursor !== undefined;) {
+          const page: Page<unknown, unknown> = await view.page({ ...range, cursor, limit: 2 });
+          paged.push(...keysOf(page.entries));
+          cursor = page.cursor;
+        }
+        expect(paged).toEqual(wanted);
+        const { entries, total } = await view.page({ ...range, offset: 3, total: true });
+        expect([keysOf(entries), total]).toEqual([wanted.slice(3), wanted.length]);
+        const sorted = await view.page({ ...bounds, orderBy: { n: 'asc' } });
+        expect(keysOf(sorted.entries)).toEqual(wanted.toSorted((one, other) => Number(one[2]) - Number(other[2])));
+      }
+    }
+    expect(await log.count({ ...bounds, maxStaleMs: 0 })).toBe(wanted.length);
+    const watched: unknown[] = [];
+    while (watched.length < wanted.length) {
+      const { value } = await watch.next();
+      if (value.type === 'put') watched.push(value.key);
+    }
+    expect(watched).toEqual(ascending);
+    const committed: unknown[] = [];
+    while (committed.length < wanted.length) committed.push(...keysOf((await changes.next()).value.changes ?? []));
+    expect(committed).toEqual(ascending);
+    await Promise.all([watch.return?.(), changes.return?.()]);
+    expect(await log.clear(bounds)).toBe(wanted.length);
+    expect(await Array.fromAsync(log.keys())).toEqual(all.filter(([, part]) => !isWithin(part)));
+  });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 test('an index takes parts of the key, and names with dots', async () => {

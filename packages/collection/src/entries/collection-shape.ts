@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import { copyToBuffer, utf8TextFrom } from '@flotilla/runtime';
-import type { BytePair, ByteRange } from '@flotilla/txn-client';
+import type { BytePair } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import {
   contentStartOf,
@@ -35,7 +35,9 @@ import type { Entry } from './entry.ts';
 import type { Bound, RangeBounds } from './key-range.ts';
 import {
   compared,
+  comparisons,
   equalParts,
+  type PartPlaces,
   refuseDisjoint,
   refuseOutside,
   type Span,
@@ -43,6 +45,7 @@ import {
   spanOfParts,
   withinKind,
 } from './part-bounds.ts';
+import { type GappedRange, joined, limitsAs } from './stretches.ts';
 import { formatVersion } from './version.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
@@ -75,7 +78,7 @@ export interface Revision {
 }
 
 /** A range of stored keys that has an end. */
-export interface StoredRange extends ByteRange {
+export interface StoredRange extends GappedRange {
   readonly end: Uint8Array;
 }
 
@@ -285,15 +288,23 @@ export class CollectionShape<Value, Key> {
     if (equal !== undefined) first = this.#spanOf('equals', isTuple ? equal : range.equals);
     else if (prefix !== undefined && isTuple) first = this.#spanOf('prefix', prefix);
     else if (prefix !== undefined) first = spanOfBeginning(this.storedBound(prefix, 'prefix'));
-    const within = compared(first ?? spanOfBeginning(this.#prefix), range, {
+    const whole = first ?? spanOfBeginning(this.#prefix);
+    const places: PartPlaces = {
       spanOf: (name, part) => {
         if (isTuple) return this.#spanOf(name, [...(equal ?? []), part]);
         throw invalid(
           `unknown option ${shown(name)} for keys that are no tuples; their bounds are start, after and end`,
         );
       },
-      kindSpanOf: (part) => spanOfKind(first?.start ?? this.#prefix, tupleKindOf(part)),
-    });
+      kindSpanOf: (part) => spanOfKind(whole.start, tupleKindOf(part)),
+    };
+    // This also refuses limits that cannot work.
+    let within: Span & Pick<GappedRange, 'gap'> = compared(whole, range, places);
+    if (comparisons.some((name) => kindOf(range[name]) === 'number')) {
+      const stretchOf = (type: 'number' | 'bigint') =>
+        limitsAs(type, range).reduce<Span>((span, limit) => compared(span, limit, places), whole);
+      within = joined(stretchOf('number'), stretchOf('bigint'), spanOfKind(whole.start, 'number'));
+    }
     const keyOf = (name: string, bound: Bound<Key>): Uint8Array => {
       const key = this.storedBound(bound, name);
       const check = isTuple || equal !== undefined ? refuseOutside : refuseDisjoint;
@@ -314,7 +325,7 @@ export class CollectionShape<Value, Key> {
       const [before, last] = [this.storedBound(parts.slice(0, -1) as Key), parts.at(-1)];
       span = withinKind(span, { isEnd: at === 2, before, last, kind: spanOfKind(before, tupleKindOf(last)) });
     }
-    return { ...span, isReverse };
+    return within.gap === undefined ? { ...span, isReverse } : { ...span, isReverse, gap: within.gap };
   }
 
   /** One key, or the tuples with these first parts. */

@@ -27,33 +27,45 @@ import {
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions } from '../call-options.ts';
 import type { StoredRange } from './collection-shape.ts';
+import { isWithin } from './part-bounds.ts';
+import { type GappedRange, stretchesOf } from './stretches.ts';
 import { freshReader, withinTime } from './timed-call.ts';
 
 /** The items of a snapshot, by default of a new one. Its versions are kept from garbage collection for as long as the caller reads on. */
 export async function* scanEntries<Item>(
   deps: ClientDependencies,
   given: SnapshotReader | undefined,
-  range: ByteRange,
+  range: GappedRange,
   options: CollectionCallOptions & { readonly limit: number },
   itemOf: (pair: BytePair) => Item,
 ): AsyncGenerator<Item> {
   const firstPairs = Number.isFinite(options.limit) ? options.limit : 128;
+  const stretches = stretchesOf(range);
+  // One request serves both stretches, unless it meets a key in the gap.
+  let crossed = stretches.length === 2 && range.gap?.hasOnlyBigints === true ? range.gap : undefined;
+  const parts: [ByteRange, ...ByteRange[]] = crossed === undefined ? stretches : [range];
   const reader =
-    given ?? (await withinTime(deps, options, (time) => SnapshotReader.forScan(range, firstPairs, deps, time)));
+    given ?? (await withinTime(deps, options, (time) => SnapshotReader.forScan(parts[0], firstPairs, deps, time)));
   const noteUse = deps.followUse(reader);
   const timeOfPage = () => new CallTime(deps, options);
   let left = options.limit;
   if (left === 0) return;
   try {
-    for await (const page of reader.scan(range, timeOfPage, firstPairs)) {
-      for (const pair of page) {
-        noteUse();
-        if (options.signal?.aborted === true) timeOfPage().throwIfCancelled();
-        yield itemOf(pair);
-        left -= 1;
-        if (left === 0) return;
+    nextPart: for (const part of parts)
+      for await (const page of reader.scan(part, timeOfPage, firstPairs)) {
+        for (const pair of page) {
+          if (crossed !== undefined && isWithin(crossed, pair.key)) {
+            crossed = undefined;
+            parts.push(...stretches.slice(1));
+            continue nextPart;
+          }
+          noteUse();
+          if (options.signal?.aborted === true) timeOfPage().throwIfCancelled();
+          yield itemOf(pair);
+          left -= 1;
+          if (left === 0) return;
+        }
       }
-    }
   } catch (error) {
     throw toTransactionError(error);
   }
@@ -68,7 +80,18 @@ export async function visitEntries(
   nearby?: NearbyReader,
 ): Promise<number> {
   const reader = nearby ?? (await withinTime(deps, options, (time) => freshReader(deps, time)));
-  const { requests } = nearby ?? deps;
+  const visit = (stretch: StoredRange) => visitStretch(deps, reader, nearby ?? deps, stretch, deletes, options);
+  return (await Promise.all(stretchesOf(range).map(visit))).reduce((sum, count) => sum + count);
+}
+
+async function visitStretch(
+  deps: ClientDependencies,
+  reader: SnapshotReader,
+  { requests }: NearbyReader | ClientDependencies,
+  range: StoredRange,
+  deletes: boolean,
+  options: CollectionCallOptions,
+): Promise<number> {
   const { version } = reader;
   const noteUse = deps.followUse(reader);
   const end = clusterKeyOf(range.end);

@@ -20,6 +20,7 @@ import { type CollectionCallOptions, shown } from '../call-options.ts';
 import { type ClearOrder, clearedPages } from '../entries/cleared-pages.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { scanEntries } from '../entries/entry-ranges.ts';
+import { stretchesOf } from '../entries/stretches.ts';
 import { freshReader, withinTime } from '../entries/timed-call.ts';
 import { writeFencesOf } from '../entries/write-fence.ts';
 import { conditionIn, type Selector, selectorOf, type ValueShape } from '../rows/where.ts';
@@ -99,6 +100,10 @@ export class Clearing {
 
   /** Deletes the entries of a range. What was written after the call began stays. */
   async clearRange(range: StoredRange): Promise<void> {
+    for (const stretch of stretchesOf(range)) await this.#clearStretch(stretch);
+  }
+
+  async #clearStretch(range: StoredRange): Promise<void> {
     const isOld: Verdict = ({ commitTs = 0n }) => commitTs <= this.#reader.version;
     if (await this.#byLeaders({ startKey: range.start, endKey: range.end, startTs: this.#reader.version }, isOld))
       return;

@@ -8,6 +8,7 @@
 import { createHash } from 'node:crypto';
 import { invalid, shown } from '../call-options.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';
+import { stretchesOf } from '../entries/stretches.ts';
 import type { Timestamps } from '../entries/version.ts';
 
 /** The place behind a commit if `given` is 0, and otherwise behind so many of its changes. */
@@ -26,9 +27,11 @@ export class CommitCursors {
   readonly #rangesHash: Uint8Array;
   readonly #clusterId: () => number;
 
-  /** The order of the ranges does not matter. */
+  /** The order of the ranges does not matter, and the first stretch of a range stands for all of it. */
   constructor(ranges: readonly StoredRange[], clusterId: () => number) {
-    const names = ranges.map((range) => [range.start, range.end].map((key) => Buffer.from(key).toString('hex')).join());
+    const names = ranges
+      .map(stretchesOf)
+      .map(([{ end, start }]) => [start, end].map((key) => Buffer.from(key).toString('hex')).join());
     this.#rangesHash = createHash('sha256').update(names.sort().join(' ')).digest();
     this.#clusterId = clusterId;
   }

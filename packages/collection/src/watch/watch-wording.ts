@@ -1,6 +1,7 @@
 import type { BytePair } from '@flotilla/txn-client';
 import { invalid } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
+import { stretchesOf } from '../entries/stretches.ts';
 import { formatVersion, parseVersion, type Timestamps, versionBehind } from '../entries/version.ts';
 import { ChangeDecoder } from './change-decoder.ts';
 import type { FetchedChange } from './change-round.ts';
@@ -21,7 +22,7 @@ export function watchOf<Value, Key>(
     throw invalid('initial: cannot be combined with after; a watch either begins or resumes');
   const decoder = new ChangeDecoder(deps, withPrevious, ({ commitTs, startTs }) => formatVersion(commitTs, startTs));
   const wording = new WatchWording(shape, decoder, after === undefined ? undefined : parseVersion('after', after));
-  const plan = { ranges: [range], withPrevious, initial, hasEntriesAfterReset: true, signal, timeoutMs };
+  const plan = { ranges: stretchesOf(range), withPrevious, initial, hasEntriesAfterReset: true, signal, timeoutMs };
   return new CollectionWatch(deps, plan, wording);
 }
 

@@ -5,6 +5,7 @@ import { type Home, shapeOf } from '../entries/collection-home.ts';
 import { boundOptions, type CollectionShape, type StoredRange } from '../entries/collection-shape.ts';
 import type { Bound, KeyRange } from '../entries/key-range.ts';
 import { comparisons } from '../entries/part-bounds.ts';
+import { stretchesOf } from '../entries/stretches.ts';
 
 /** Stored keys of one of the ranges of `db.changes`. */
 export interface NamedRange extends StoredRange {
@@ -51,7 +52,7 @@ export function namedRangesOf(ranges: unknown, home: Home): NamedRange[] {
 /** The same keys in ranges that are sorted and do not overlap. A key stays with the first range that has it. At least one range remains. */
 export function disjointRanges(ranges: readonly NamedRange[]): NamedRange[] {
   const pieces: NamedRange[] = [];
-  for (const range of ranges) {
+  for (const range of ranges.flatMap(stretchesOf)) {
     let { start } = range;
     for (let at = indexOfRange(pieces, start); compareKeys(start, range.end) < 0; at += 1) {
       const next = pieces[at];
@@ -60,7 +61,7 @@ export function disjointRanges(ranges: readonly NamedRange[]): NamedRange[] {
       start = (pieces[at] as NamedRange).end;
     }
   }
-  return pieces.length > 0 ? pieces : ranges.slice(0, 1);
+  return pieces.length > 0 ? pieces : ranges.slice(0, 1).flatMap(stretchesOf);
 }
 
 /** The position of the first of some disjoint ranges that ends behind a key. */
