@@ -8,6 +8,7 @@ import { ordersUsage } from './orders/options.ts';
 import { outagesUsage } from './outages/options.ts';
 import { overloadUsage } from './overload/options.ts';
 import { queueUsage } from './queue/suite.ts';
+import { listsUsage } from './rows/lists-suite.ts';
 import { rowsUsage } from './rows/suite.ts';
 import { startUsage } from './start/suite.ts';
 import { suites } from './suites.ts';
@@ -15,7 +16,7 @@ import { suites } from './suites.ts';
 const args = process.argv.slice(2);
 const isNamed = args[0] !== undefined && !args[0].startsWith('-');
 const suite = suites.get(isNamed ? (args[0] ?? '') : 'cluster');
-const usage = `usage: npm run bench -- [SUITE] [options]\nsuites: ${[...suites.keys()].join(', ')}\n\n${archiveUsage}\n\n${clusterUsage}\n\n${embeddedUsage}\n\n${idleUsage}\n\n${indexesUsage}\n\n${latencyUsage}\n\n${ordersUsage}\n\n${outagesUsage}\n\n${overloadUsage}\n\n${queueUsage}\n\n${rowsUsage}\n\n${startUsage}\n`;
+const usage = `usage: npm run bench -- [SUITE] [options]\nsuites: ${[...suites.keys()].join(', ')}\n\n${archiveUsage}\n\n${clusterUsage}\n\n${embeddedUsage}\n\n${idleUsage}\n\n${indexesUsage}\n\n${latencyUsage}\n\n${listsUsage}\n\n${ordersUsage}\n\n${outagesUsage}\n\n${overloadUsage}\n\n${queueUsage}\n\n${rowsUsage}\n\n${startUsage}\n`;
 
 if (args.includes('--help')) process.stdout.write(usage);
 else if (suite === undefined) refuse(usage);

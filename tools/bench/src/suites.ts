@@ -10,6 +10,7 @@ import { runOverloadSuite } from './overload/suite.ts';
 import { runOverviewSuite } from './overview/suite.ts';
 import { runPathSuite } from './path/suite.ts';
 import { runQueueSuite } from './queue/suite.ts';
+import { runListsSuite } from './rows/lists-suite.ts';
 import { runRowsSuite } from './rows/suite.ts';
 import { runStartSuite } from './start/suite.ts';
 import { runTransactionsSuite } from './transactions/suite.ts';
@@ -25,6 +26,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['idle', runIdleSuite],
   ['indexes', runIndexesSuite],
   ['latency', runLatencySuite],
+  ['lists', runListsSuite],
   ['orders', runOrdersSuite],
   ['outages', runOutagesSuite],
   ['overload', runOverloadSuite],

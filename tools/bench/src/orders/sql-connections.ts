@@ -30,7 +30,7 @@ interface PostgresClient {
 }
 
 interface Pg {
-  Pool: new (options: object) => { connect(): Promise<PostgresClient> };
+  Pool: new (options: object) => { connect(): Promise<PostgresClient>; end(): Promise<void> };
   types: { builtins: { INT8: number }; setTypeParser(type: number, parse: (text: string) => unknown): void };
 }
 
@@ -42,12 +42,15 @@ interface SqliteStatement {
 
 type Sqlite = new (path: string) => { exec(sql: string): unknown; prepare(sql: string): SqliteStatement };
 
+/** The libraries that a project needs for these connections. */
+export const sqlLibraries = { pg: '8.23.1', 'better-sqlite3': '13.2.0' };
+
 /** More connections than this cost PostgreSQL more than they bring on a few cores. Further terminals wait for one. */
 const poolSize = 32;
 const deadlockDetected = '40P01';
 
 /** PostgreSQL through `pg` of `project`, with prepared statements. Writers run at read committed and lock their rows, as is usual there. */
-export function connectPostgres(project: string, login: PostgresLogin): SqlConnection {
+export function connectPostgres(project: string, login: PostgresLogin): SqlConnection & AsyncDisposable {
   const { Pool, types } = createRequire(join(project, 'package.json'))('pg') as Pg;
   types.setTypeParser(types.builtins.INT8, Number);
   const pool = new Pool({ ...login, host: '127.0.0.1', database: 'postgres', max: poolSize, idleTimeoutMillis: 0 });
@@ -78,6 +81,7 @@ export function connectPostgres(project: string, login: PostgresLogin): SqlConne
     locking: (table) => `for update of ${table}`,
     given: (...columns) => `unnest(${columns.map((_, at) => `$${at + 1}::int[]`)}) as given(${columns})`,
     column: (numbers) => numbers,
+    [Symbol.asyncDispose]: () => pool.end(),
   };
 }
 

@@ -10,6 +10,7 @@ import { installPeers } from '../install-peers.ts';
 import { countsBetween, type NodeCounts, readNodeCounts } from './node-counts.ts';
 import { type OrdersOptions, type OrdersSystemName, systemTitles } from './options.ts';
 import { startPostgres } from './postgres-servers.ts';
+import { sqlLibraries } from './sql-connections.ts';
 import type { OrdersTarget } from './target.ts';
 
 /** One round of one system. */
@@ -51,8 +52,7 @@ export async function startSystems(
 ): Promise<OrdersSystem[]> {
   const { note, workshop } = parts;
   const needsPeers = (name: OrdersSystemName): boolean => name !== 'open' && name !== 'nodes';
-  const versions = { pg: '8.23.1', 'better-sqlite3': '13.2.0' };
-  const project = options.systems.some(needsPeers) ? (options.peers ?? installPeers(parts, versions)) : 'none';
+  const project = options.systems.some(needsPeers) ? (options.peers ?? installPeers(parts, sqlLibraries)) : 'none';
   const lackOf = (name: OrdersSystemName): string | undefined => {
     if (!needsPeers(name)) return undefined;
     if (project === 'none') return 'its library';

@@ -30,7 +30,8 @@ interface Opened extends AsyncDisposable {
   readonly pids: readonly number[];
 }
 
-const openers = { open: openEmbedded, nodes: openNodes };
+/** Starts each form of Flotilla. */
+export const openers = { open: openEmbedded, nodes: openNodes };
 type System = keyof typeof openers;
 
 /** The stores are quiet when they have used less than this share of a core for `quietMs`. */
@@ -95,7 +96,7 @@ function cpuOf(pids: readonly number[]): { readonly allMs: number; readonly serv
 }
 
 /** Lets the compactions of one job end before the next one is measured. */
-async function untilQuiet(pids: readonly number[]): Promise<void> {
+export async function untilQuiet(pids: readonly number[]): Promise<void> {
   for (let waitedMs = 0; waitedMs < maxQuietWaitMs; waitedMs += quietMs) {
     const before = cpuOf(pids).allMs;
     await sleep(quietMs);
