@@ -72,7 +72,6 @@ export {
   type StoredPair,
 } from './indexes/index-rows.ts';
 export { addChangedRows, type ChangedRows, type RowChange } from './indexes/row-changes.ts';
-export { type RowCondition, rowConditionOf, rowFieldsReaderOf } from './indexes/row-condition.ts';
 export { type RowRange, RowSelection } from './indexes/row-selection.ts';
 export { targetsOfRows } from './indexes/row-targets.ts';
 export { isDisplacedTime, type RowTraits, unnotedTraitsOf } from './indexes/row-traits.ts';
@@ -130,6 +129,7 @@ export {
 } from './rows/matcher.ts';
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';
 export { PushdownSelection, type RowOrder } from './rows/pushdown-selection.ts';
+export { type RowCondition, rowConditionOf, rowFieldsReaderOf } from './rows/row-condition.ts';
 export { type Field, RowWorkError, rowWorkLimits } from './rows/row-work.ts';
 export { type GroupOrder, type GroupTotals, groupReaderOf, Totals } from './rows/totals.ts';
 export {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { StoredIndex } from '../src/indexes/index-catalog.ts';
 import { IndexRows } from '../src/indexes/index-rows.ts';
-import { rowConditionOf } from '../src/indexes/row-condition.ts';
+import { rowConditionOf } from '../src/rows/row-condition.ts';
 
 test('rows decide nothing where they may hold something else than a condition sees', () => {
   const decides = (path: string, more: Partial<StoredIndex>, isCurrent = true) => {

@@ -1,8 +1,8 @@
 import { isIndexKey } from '@flotilla/region';
 import { expiryOf } from '../entry-value.ts';
-import { type RowTest, rowTestOfKeys } from '../indexes/row-condition.ts';
 import type { Condition } from './condition.ts';
 import { matcherOf } from './matcher.ts';
+import { type RowTest, rowTestOfKeys } from './row-condition.ts';
 import type { Totals } from './totals.ts';
 
 /** What a read does with the pairs that it finds: it returns those that meet `where`, or adds them to totals, which have a condition of their own. */

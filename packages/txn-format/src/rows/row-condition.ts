@@ -3,12 +3,12 @@
 //
 // Invariant: where a row tells all fields of such a condition, the row meets it exactly if the entry meets the condition that it was made from.
 import { reservedStart } from '@flotilla/region';
-import type { Condition } from '../rows/condition.ts';
-import { valueMatcherOf } from '../rows/matcher.ts';
+import { decodeField, unordered } from '../indexes/field-bytes.ts';
+import { catalogLimits } from '../indexes/index-catalog.ts';
+import type { IndexRows } from '../indexes/index-rows.ts';
 import { namesOf } from '../values/path.ts';
-import { decodeField, unordered } from './field-bytes.ts';
-import { catalogLimits } from './index-catalog.ts';
-import type { IndexRows } from './index-rows.ts';
+import type { Condition } from './condition.ts';
+import { valueMatcherOf } from './matcher.ts';
 
 /** Whether the row with this key meets a condition; `undefined` if only its entry can tell. */
 export type RowTest = (rowKey: Uint8Array) => boolean | undefined;
