@@ -1,9 +1,9 @@
 import { asBuffer, commandMethods, commandOpening, flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { type BatchStream, type CallFailure, type Connection, grpcStatus, statusError } from '@flotilla/rpc';
+import { type BatchStream, type Connection, grpcStatus, statusError } from '@flotilla/rpc';
 import { type Runtime, type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import { failedOutcome } from './call-failure.ts';
-import type { AttemptFailure, AttemptOutcome, CommandOutcome, OpenCommands } from './store-channels.ts';
+import type { AttemptFailure, AttemptOutcome, OpenCommands } from './store-channels.ts';
 
 /** Carries commands to one store, and their answers back. */
 interface CommandLink extends Omit<BatchStream<flotillapb.CommandBatch>, 'cancel'> {
@@ -12,7 +12,7 @@ interface CommandLink extends Omit<BatchStream<flotillapb.CommandBatch>, 'cancel
 
 /** A command that waits for its answer. */
 export interface PendingCommand extends flotillapb.Command {
-  readonly settle: (outcome: CommandOutcome) => void;
+  readonly settle: (outcome: AttemptOutcome<Uint8Array>) => void;
   /** The link on which the command was sent. */
   link: CommandLink | undefined;
 }
@@ -31,8 +31,7 @@ const mostGivenUp = 4_096;
 
 /**
  * Requests to one store over one stream: those of one turn of the event loop leave in one message, which costs a small part of
- * what a call each would. The stream is opened when it is first needed, and again after a failure. With a server that does not offer the
- * stream, nothing is sent on it again.
+ * what a call each would. The stream is opened when it is first needed, and again after a failure.
  */
 export class CommandStream implements OpenCommands<PendingCommand> {
   readonly #connection: Pick<Connection, 'address' | 'batches'>;
@@ -53,7 +52,6 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   #isFlushDue = false;
   #isBlocked = false;
   #isHeld = false;
-  #isUnsupported = false;
   #isClosed = false;
 
   constructor(
@@ -82,7 +80,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   }
 
   takes({ path }: { readonly path: string }): boolean {
-    return !this.#isUnsupported && !this.#isClosed && methodOfPath.has(path);
+    return !this.#isClosed && methodOfPath.has(path);
   }
 
   /** Sends a request once. Never rejects. Returns nothing for what cannot go this way. */
@@ -90,10 +88,10 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     method: MethodDefinition<Request, Response>,
     request: Request,
     limits: AttemptLimits,
-  ): Promise<CommandOutcome<Response>> | undefined {
+  ): Promise<AttemptOutcome<Response>> | undefined {
     if (!this.takes(method)) return undefined;
     if (limits.signal.aborted) return Promise.resolve({ type: 'notSent', cause: limits.signal.reason });
-    return withinLimits<CommandOutcome<Response>>(this.#runtime, limits, (hear) => {
+    return withinLimits<AttemptOutcome<Response>>(this.#runtime, limits, (hear) => {
       const pending = this.start(method, request, hear);
       return () => this.giveUp(pending);
     });
@@ -103,12 +101,10 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   start<Request, Response>(
     method: MethodDefinition<Request, Response>,
     request: Request,
-    settle: (outcome: CommandOutcome<Response>) => void,
+    settle: (outcome: AttemptOutcome<Response>) => void,
   ): PendingCommand {
     const name = methodOfPath.get(method.path) as flotillapb.CommandMethod;
-    return this.begin(name, method.requestSerialize(request), (outcome) => {
-      settle(outcome === 'unsupported' ? outcome : decoded(outcome, method));
-    });
+    return this.begin(name, method.requestSerialize(request), (outcome) => settle(decoded(outcome, method)));
   }
 
   /** Sends an encoded request; `settle` hears once how it ended, unless it is given up. */
@@ -234,7 +230,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
           this.#flush();
         },
         onRetired: () => this.#leave(link),
-        onEnd: (failure) => this.#fail(link, outcomeOf(failure)),
+        onEnd: (failure) => this.#fail(link, failure === undefined ? ended : failedOutcome(failure)),
       });
       link = { write, end, close: cancel };
       const client = this.#runtime.describeClient?.();
@@ -280,9 +276,8 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   }
 
   /** A link is over, and with it the commands that were sent on it and have no answer. */
-  #fail(over: CommandLink | undefined, failure: AttemptFailure | 'unsupported'): void {
+  #fail(over: CommandLink | undefined, failure: AttemptFailure): void {
     const isPresent = this.#link === over;
-    if (failure === 'unsupported') this.#isUnsupported = true;
     if (isPresent) {
       this.#link = undefined;
       this.#isBlocked = false;
@@ -292,8 +287,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
       // What has not been sent waited for the present link.
       if (link === undefined ? !isPresent : link !== over) continue;
       this.#pending.delete(id);
-      if (failure === 'unsupported' || this.#isUnsupported) settle('unsupported');
-      else settle(link === undefined ? { type: 'notSent', cause: failure.cause } : failure);
+      settle(link === undefined ? { type: 'notSent', cause: failure.cause } : failure);
     }
   }
 }
@@ -308,14 +302,6 @@ function decoded<Response>(
   } catch (cause) {
     return { type: 'broken', cause };
   }
-}
-
-/** What the end of a stream means for its commands without an answer: `unsupported` when the store takes none this way. */
-function outcomeOf(failure: CallFailure | undefined): AttemptFailure | 'unsupported' {
-  if (failure === undefined) return ended;
-  return failure.type === 'refused' && failure.cause.code === grpcStatus.UNIMPLEMENTED
-    ? 'unsupported'
-    : failedOutcome(failure);
 }
 
 /** A store that is shutting down says that it has not begun with a command. */

@@ -9,9 +9,6 @@ type Call = { open?: OpenStream<flotillapb.FollowBatch> };
 type Piece = flotillapb.MachinePiece;
 type End = Exclude<StreamEvent<never>, { type: 'message' }>;
 
-/** An event of a subscription; `unsupported` when the server does not offer the shared stream. */
-export type FollowEvent = StreamEvent<Piece> | { readonly type: 'unsupported' };
-
 /** Pieces that may be on their way to a reader who has not asked for them yet. */
 const readAhead = 2;
 
@@ -19,7 +16,7 @@ const readAhead = 2;
 class Follower {
   readonly id: number;
   readonly pieces: Piece[] = [];
-  end: End | { readonly type: 'unsupported' } | undefined;
+  end: End | undefined;
   #waiting: (() => void) | undefined;
 
   constructor(id: number) {
@@ -31,7 +28,7 @@ class Follower {
     this.wake();
   }
 
-  finish(end: NonNullable<Follower['end']>): void {
+  finish(end: End): void {
     this.end ??= end;
     this.wake();
   }
@@ -62,23 +59,14 @@ export class FollowStream {
   #lastId = 0;
   #isFlushDue = false;
   #isBlocked = false;
-  #isUnsupported = false;
 
   constructor(connection: Pick<Connection, 'stream'>, timers: Timers) {
     this.#connection = connection;
     this.#timers = timers;
   }
 
-  /** Whether the server is known to lack the stream. */
-  get isUnsupported(): boolean {
-    return this.#isUnsupported;
-  }
-
   /** Begins a subscription. */
-  follow(subscribe: flotillapb.MachineSubscribeRequest): {
-    next(): Promise<FollowEvent>;
-    close: StoreStream<Piece>['close'];
-  } {
+  follow(subscribe: flotillapb.MachineSubscribeRequest): StoreStream<Piece> {
     this.#lastId += 1;
     const follower = new Follower(this.#lastId);
     const { id } = follower;
@@ -179,10 +167,7 @@ export class FollowStream {
     this.#call = undefined;
     this.#isBlocked = false;
     this.#queue = [];
-    if (failure?.type === 'refused' && failure.cause.code === grpcStatus.UNIMPLEMENTED) this.#isUnsupported = true;
-    const end = this.#isUnsupported
-      ? ({ type: 'unsupported' } as const)
-      : ({ type: 'broken', cause: failure?.cause ?? new Error('the stream has ended') } as const);
+    const end: End = { type: 'broken', cause: failure?.cause ?? new Error('the stream has ended') };
     const all = [...this.#followers.values()];
     this.#followers.clear();
     for (const follower of all) follower.finish(end);

@@ -75,7 +75,7 @@ export class GrpcStoreChannels implements StoreChannels {
     }
     const limits = { signal, timeoutMs };
     let outcome = await channel.commands.send(method, request, limits);
-    if (outcome === undefined || outcome === 'unsupported') {
+    if (outcome === undefined) {
       const single = await channel.connection.call(method, request, limits);
       outcome = single.type === 'answered' ? single : failedOutcome(single);
     }
@@ -91,18 +91,13 @@ export class GrpcStoreChannels implements StoreChannels {
     const local = storeId === this.#local?.storeId ? streamLocally(this.#local, method, request) : undefined;
     if (local !== undefined) return local;
     const onLost = (): void => this.doubt(storeId);
-    const openAlone = (): StoreStream<Response> =>
-      new GrpcStoreStream({
-        method,
-        request,
-        connect: async (signal) => (await this.#find(storeId, signal)).connection,
-        onLost,
-      });
-    if (method.path !== flotillapb.Machines.subscribe.path) return openAlone();
+    if (method.path !== flotillapb.Machines.subscribe.path) {
+      const connect = async (signal: AbortSignal) => (await this.#find(storeId, signal)).connection;
+      return new GrpcStoreStream({ method, request, connect, onLost });
+    }
     return new SharedStoreStream({
       request: request as flotillapb.MachineSubscribeRequest,
       connect: async (signal) => (await this.#find(storeId, signal)).follows,
-      openAlone: openAlone as () => StoreStream<flotillapb.MachinePiece>,
       onLost,
     }) as StoreStream<unknown> as StoreStream<Response>;
   }

@@ -3,7 +3,6 @@ import { keyBefore, successorOf } from '@flotilla/region';
 import { copyBytes, nextTurn, type Timers } from '@flotilla/runtime';
 import { weightOfRange } from './admission/call-weight.ts';
 import type { CallOptions } from './call-deadline.ts';
-import { RejectedError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
 import { answerOf, type RegionCaller } from './region-call.ts';
 import type { Pair, ScanRange } from './scan-range.ts';
@@ -96,23 +95,15 @@ export async function* scanPages(
 
 async function firstPage(ask: AskRegion, { start, end }: Bounds): Promise<Page> {
   const { response, region } = await ask(start, () => ({ start, end }));
-  // A store of an earlier version goes beyond the end. The pairs are in order, so they are searched from the last one.
-  const pairs = response.kvs.slice(0, response.kvs.findLastIndex(({ key }) => isBefore(key, end)) + 1);
-  if (pairs.length < response.kvs.length) return { pairs, rest: undefined };
+  const pairs = [...response.kvs];
   const last = pairs.at(-1);
   const next = last === undefined ? region.endKey : successorOf(last.key);
   return { pairs, rest: next.length === 0 ? undefined : { start: next, end } };
 }
 
-/** @throws {RejectedError} when the store is too old to scan in reverse. */
 async function lastPage(ask: AskRegion, { start, end }: Bounds): Promise<Page> {
   for (let key = greaterOf(keyBefore(end), start); ;) {
     const { response, region } = await ask(key, ({ startKey }) => ({ start: greaterOf(startKey, start), end }));
-    if (response.isReversed !== true) {
-      throw new RejectedError(
-        `scan: the node that serves region ${region.id} runs a version without reverse scans; upgrade all nodes first`,
-      );
-    }
     if (region.endKey.length > 0 && isBefore(region.endKey, end)) {
       // Another region begins between the guessed key and the end.
       key = region.endKey;

@@ -1,5 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
-import type { FollowEvent, FollowStream } from './follow-stream.ts';
+import type { FollowStream } from './follow-stream.ts';
 import type { StoreStream, StreamEvent } from './store-channels.ts';
 
 type Piece = flotillapb.MachinePiece;
@@ -9,8 +9,6 @@ export interface SharedStoreStreamOptions {
   readonly request: flotillapb.MachineSubscribeRequest;
   /** Gives the stream that the store's subscriptions share. */
   readonly connect: (signal: AbortSignal) => Promise<FollowStream>;
-  /** Subscribes over a stream of its own, for servers of a version without the shared one. */
-  readonly openAlone: () => StoreStream<Piece>;
   /** Called when the store could not be reached, or was lost. */
   readonly onLost: () => void;
 }
@@ -19,8 +17,7 @@ export interface SharedStoreStreamOptions {
 export class SharedStoreStream implements StoreStream<Piece> {
   readonly #options: SharedStoreStreamOptions;
   readonly #closing = new AbortController();
-  readonly #opened: Promise<{ next(): Promise<FollowEvent>; close(): void } | undefined>;
-  #alone: StoreStream<Piece> | undefined;
+  readonly #opened: Promise<StoreStream<Piece> | undefined>;
   #end: StreamEvent<Piece> | undefined;
 
   constructor(options: SharedStoreStreamOptions) {
@@ -30,14 +27,8 @@ export class SharedStoreStream implements StoreStream<Piece> {
 
   async next(): Promise<StreamEvent<Piece>> {
     const followed = await this.#opened;
-    if (this.#alone !== undefined) return this.#alone.next();
     if (this.#end !== undefined || followed === undefined) return this.#end ?? closed;
     const event = await followed.next();
-    if (event.type === 'unsupported') {
-      if (this.#closing.signal.aborted) return closed;
-      this.#alone = this.#options.openAlone();
-      return this.#alone.next();
-    }
     if (event.type !== 'message') this.#end = event;
     if (event.type === 'broken' && !this.#closing.signal.aborted) this.#options.onLost();
     return event;
@@ -45,18 +36,15 @@ export class SharedStoreStream implements StoreStream<Piece> {
 
   close(): void {
     this.#closing.abort(closed.cause);
-    this.#alone?.close();
     void this.#opened.then((followed) => followed?.close());
   }
 
-  async #open(): Promise<{ next(): Promise<FollowEvent>; close(): void } | undefined> {
-    const { connect, onLost, openAlone, request } = this.#options;
+  async #open(): Promise<StoreStream<Piece> | undefined> {
+    const { connect, onLost, request } = this.#options;
     const { signal } = this.#closing;
     try {
       const shared = await connect(signal);
-      if (signal.aborted) return undefined;
-      if (!shared.isUnsupported) return shared.follow(request);
-      this.#alone = openAlone();
+      if (!signal.aborted) return shared.follow(request);
     } catch (cause) {
       if (!signal.aborted) onLost();
       this.#end = { type: 'broken', cause };

@@ -1,8 +1,9 @@
-import { errorpb, flotillapb, kvrpcpb, metapb, tinykvpb } from '@flotilla/protocol';
+import { asBuffer, commandMethods, errorpb, flotillapb, kvrpcpb, metapb, tinykvpb } from '@flotilla/protocol';
 import { type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import {
   Server,
   ServerCredentials,
+  type ServerDuplexStream,
   type ServerUnaryCall,
   type sendUnaryData,
   status,
@@ -66,7 +67,7 @@ export class FakeCluster {
   async startStore(storeId: number, listen = '127.0.0.1:0'): Promise<void> {
     const { TinyKv } = tinykvpb;
     const server = new Server();
-    const { rawGet, rawPut, rawDelete, rawScan } = TinyKv;
+    const { rawScan } = TinyKv;
     const handlers: Record<string, UntypedHandleCall> = {
       rawGet: this.#serve(storeId, 'get', (request: kvrpcpb.RawGetRequest) => {
         const value = this.data.get(hex(request.key));
@@ -76,8 +77,8 @@ export class FakeCluster {
       rawDelete: this.#serve(storeId, 'delete', (request: kvrpcpb.RawDeleteRequest) => this.#write(request)),
       rawScan: this.#serve(storeId, 'scan', (request: kvrpcpb.RawScanRequest) => this.#scan(request)),
     };
-    server.addService({ rawGet, rawPut, rawDelete, rawScan }, handlers);
-    server.addService(flotillapb.RawBatch, {
+    server.addService({ rawScan }, handlers);
+    const batchHandlers = {
       rawBatchWrite: this.#serve(storeId, 'batch', (request: flotillapb.RawBatchWriteRequest) => {
         for (const { op, key, value } of request.writes) {
           this.#write(op === flotillapb.RawWriteOp.Put ? { key, value } : { key });
@@ -85,7 +86,8 @@ export class FakeCluster {
         this.batches.push(request.writes.map(({ key }) => Buffer.from(key).toString()));
         return flotillapb.RawBatchWriteResponse.create({});
       }),
-    });
+    };
+    server.addService(flotillapb.Commands, { run: serveCommands({ ...handlers, ...batchHandlers }) });
     server.addService(flotillapb.Admin, {
       storeStatus: (_call: unknown, answer: sendUnaryData<flotillapb.StoreStatusResponse>) => {
         answer(null, flotillapb.StoreStatusResponse.create({ clusterId: 7, store: this.#store(storeId) }));
@@ -264,6 +266,7 @@ export class FakeCluster {
     for (const name of [...this.data.keys()].sort()) {
       const key = Buffer.from(name, 'hex');
       if (Buffer.compare(key, request.startKey) < 0 || !holds(region, key)) continue;
+      if (request.endKey?.length && Buffer.compare(key, request.endKey) >= 0) break;
       if (kvs.length >= request.limit || bytes >= this.maxScanBytes) break;
       const value = this.data.get(name) as Uint8Array;
       kvs.push(kvrpcpb.KvPair.create({ key, value }));
@@ -271,6 +274,24 @@ export class FakeCluster {
     }
     return kvrpcpb.RawScanResponse.create({ kvs });
   }
+}
+
+/** Answers the commands of a stream by the handlers of their methods. */
+function serveCommands(handlers: Record<string, UntypedHandleCall>) {
+  return (call: ServerDuplexStream<flotillapb.CommandBatch, flotillapb.CommandAnswerBatch>): void => {
+    call.on('error', () => {});
+    call.on('data', ({ commands }: flotillapb.CommandBatch) => {
+      for (const { id, method, request } of commands) {
+        const { path, requestDeserialize, responseSerialize } = commandMethods.get(method)!;
+        const name = path.slice(path.lastIndexOf('/') + 1).replace('Raw', 'raw');
+        const handle = handlers[name] as (call: { request: unknown }, answer: sendUnaryData<unknown>) => void;
+        handle({ request: requestDeserialize(asBuffer(request)) }, (error, response) => {
+          const outcome = error === null ? { response: responseSerialize(response) } : (error as { code: status });
+          call.write({ answers: [flotillapb.CommandAnswer.create({ id, ...outcome })], isDraining: false });
+        });
+      }
+    });
+  };
 }
 
 function peerOf({ region, leaderStoreId }: FakeRegion): metapb.Peer | undefined {
