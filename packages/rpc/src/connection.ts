@@ -33,8 +33,6 @@ export interface ConnectionOptions {
   /** How often the server is asked for a sign of life, and how long the sign may take. */
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** Hears whenever one of the connections to the server comes to stand or is lost. */
-  readonly onChange?: ((event: 'connected' | 'lost') => void) | undefined;
   readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
 }
 
@@ -303,10 +301,6 @@ export class Connection {
     signal.throwIfAborted();
     const kept = { retire, close };
     this.#open.add(kept);
-    this.#options.onChange?.('connected');
-    connection.whenClosed(() => {
-      this.#open.delete(kept);
-      if (!signal.aborted) this.#options.onChange?.('lost');
-    });
+    connection.whenClosed(() => this.#open.delete(kept));
   }
 }

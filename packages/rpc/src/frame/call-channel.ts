@@ -8,8 +8,6 @@ export const retirementId = Number.MAX_SAFE_INTEGER;
 
 /** The options of a `CallChannel`. */
 export interface CallChannelOptions {
-  /** Hears of the connection's end, unless `end` or `close` has caused it. */
-  readonly onLost?: (() => void) | undefined;
   /** Whether the connection keeps the process alive only while a call is under way. */
   readonly isWeak: boolean;
   readonly timers: Pick<Timers, 'after'>;
@@ -124,10 +122,8 @@ export class CallChannel {
   }
 
   #lose(cause: unknown): void {
-    const wasOpen = this.isOpen;
-    if (wasOpen) this.#state = 'lost';
+    if (this.isOpen) this.#state = 'lost';
     this.#lostBy ??= cause;
-    if (wasOpen) this.#options.onLost?.();
     for (const settle of this.#waiting.values()) settle({ type: 'broken', cause });
   }
 }

@@ -33,8 +33,6 @@ export interface FramedCallsOptions {
   readonly keepaliveTimeoutMs: number;
   /** See `FramedConnectionOptions.isPatient`. */
   readonly isPatient?: boolean | undefined;
-  /** Hears of the loss of the connection, unless `close` has ended it. */
-  readonly onChange?: ((event: 'lost') => void) | undefined;
   readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
 }
 
@@ -102,12 +100,10 @@ export class FramedCalls {
 
   async #connect(): Promise<CallChannel | undefined> {
     const options = this.#options;
-    const onLost = (): void => ('address' in options ? options.onChange?.('lost') : undefined);
     this.#isConnecting = true;
     const channel = await CallChannel.open((events) => this.#open(events), {
       ...options.runtime,
       isWeak: false,
-      onLost,
     });
     if (channel === undefined) return undefined;
     if (this.#closing.signal.aborted) channel.close();
