@@ -105,7 +105,7 @@ async function takenOf(edit: QueueEdit, ids: readonly string[]): Promise<Set<str
 
 /**
  * The new job takes the place of the old one in the lease, so that it runs after the old one has ended, and whoever ends the pickup finds it.
- * So it leaves `winners`. A worker of 0.4 would take the new job for done. Such a worker loses the old job instead, and the new one waits for the end of the lease.
+ * So it leaves `winners`. A stored lease without `begun` loses the old job instead, and the new one waits for the end of that lease.
  */
 async function replaceHeld(edit: QueueEdit, found: FoundHeld, winners: Map<string, ReadyAddition>): Promise<void> {
   const { endMs, id, lease } = found;

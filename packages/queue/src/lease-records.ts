@@ -4,7 +4,7 @@
 //   lease/~WORKER/PICKUP   a page of jobs that run for long; a round writes it only when one of them ends
 //
 // So what a job costs does not grow with the jobs beside it. The main record exists while a page does, and its time is that of all pages.
-// Workers of 0.4 take each page for a lease of its own. For them a page has a time too, which is never before that of the main record.
+// The time in a page does not count.
 import type { QueueEdit } from './queue-edit.ts';
 import { type HeldJob, isSoundState, type Lease, prefixOf } from './queue-records.ts';
 

@@ -40,7 +40,7 @@ export async function returnLostJobs(edit: QueueEdit, leases: Leases, attempts: 
       continue;
     }
     edit.records.delete(key);
-    // This conflicts with a renewal also where a worker of 0.4 has deleted the main record and left the pages.
+    // This conflicts with a renewal also where the main record cannot be read, and `leases` has only the pages.
     edit.records.delete(mainKeyOf(key));
     const sharedAttempts = (crowds.get(mainKeyOf(key)) ?? 0) > limits.maxPoisonCrowd ? attempts : attempts - 1;
     for (const job of await endBundles(edit, lease.jobs, () => 'returns')) {

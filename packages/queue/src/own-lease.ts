@@ -38,12 +38,11 @@ export class OwnLease {
   }
 
   /**
-   * Gives the main record, the pages with pickups that end, and the pages whose time would end before the main record's. `all` are the
+   * Gives the main record and the pages with pickups that end. `all` are the
    * records of all workers if the round has read them, and lose this worker's.
    */
   async read(
     edit: QueueEdit,
-    leaseMs: number,
     ending: Iterable<number>,
     isUncertain: boolean,
     all: Leases | undefined,
@@ -51,7 +50,6 @@ export class OwnLease {
     const mainKey = this.mainKey(edit);
     const keys = new Set([mainKey]);
     for (const pickup of ending) keys.add(this.#keyOfPickup.get(pickup) ?? mainKey);
-    for (const [key, { untilMs }] of this.#records) if (untilMs < edit.nowMs + leaseMs) keys.add(key);
     const main = (all ?? (await readLeases(edit, [mainKey]))).get(mainKey);
     const records = new Map([...keys].map((key) => [key, this.#records.get(key)]));
     records.set(mainKey, main);
@@ -69,7 +67,7 @@ export class OwnLease {
     const mainKey = this.mainKey(edit);
     const goOn = (jobs: readonly HeldJob[]) => jobs.map((job) => goingOn(edit, job));
     const pageOf = (jobs: readonly HeldJob[]): Lease => {
-      return { untilMs: edit.nowMs + limits.pageLeases * leaseMs, begun, jobs: goOn(jobs) };
+      return { untilMs: edit.nowMs + leaseMs, begun, jobs: goOn(jobs) };
     };
     const records = new Map<string, Lease | undefined>();
     for (const [key, jobs] of kept) if (key !== mainKey) records.set(key, jobs.length === 0 ? undefined : pageOf(jobs));

@@ -28,7 +28,6 @@ export const limits = {
   maxBundleJobs: 64, // With more jobs a bundle saves little more, and is cut more often.
   pageJobs: 16, // The jobs of a lease's page, which takes more only to keep a bundle together.
   roundsBeforePage: 4, // A job that outlasts so many writes of its lease may move to a page.
-  pageLeases: 10, // A page is written with the time of so many leases.
   maxErrorLength: 1_000, // Of an error's name, code and message.
   maxStackLength: 4_000,
   maxCauses: 8,

@@ -18,8 +18,7 @@
 // While timestamps are ahead of the clock, the job's state tells the lead of its position; `early-jobs.ts` deals with a lead that has grown since.
 // Poison jobs have the position zero, so that they lie in a range of their own and hide no other job.
 //
-// These are queue records 2. They add keys and optional fields to the records 1 of release 0.4, which therefore need no migration. Clients of 0.4
-// share them: they pass over the keys and fields that they do not know, and keep those of a `JobState`.
+// These are queue records 2. They add keys and optional fields to the records 1 of release 0.4, which therefore need no migration.
 
 import { invalid, maxSpanMs, shown } from '@flotilla/collection';
 import { utf8TextOf } from '@flotilla/runtime';
@@ -45,9 +44,9 @@ export interface JobState {
   /** The database's time at which a poison job came to its place, which tells no time. */
   readonly lostAtMs?: number | undefined;
   readonly keepIdMs?: number | undefined;
-  /** The occurrence for which a schedule has added the job, in calendar time. Workers of 0.5 drop it when an attempt ends. */
+  /** The occurrence for which a schedule has added the job, in calendar time. */
   readonly scheduledMs?: number | undefined;
-  /** The span that added the job, as W3C's `traceparent`. Workers of 0.7 drop it when an attempt ends. */
+  /** The span that added the job, as W3C's `traceparent`. */
   readonly trace?: string | undefined;
   /** A small value, as text if it is UTF-8. */
   readonly text?: string | undefined;
@@ -98,7 +97,7 @@ export interface HeldJob {
 export interface Lease {
   readonly untilMs: number;
   readonly jobs: readonly HeldJob[];
-  /** The handler has been called for the pickups below this one. Workers of 0.4 do not write it. */
+  /** The handler has been called for the pickups below this one. Queue records 1 lack it. */
   readonly begun?: number | undefined;
   /** The pickups below this one have a slot, and the others are prefetched. It is `begun` unless given. */
   readonly slotted?: number | undefined;

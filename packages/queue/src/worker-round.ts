@@ -117,7 +117,7 @@ async function candidatesOf(edit: QueueEdit, plan: RoundPlan): Promise<Candidate
 
 async function readRoundLeases(edit: QueueEdit, plan: RoundPlan) {
   const all = plan.looksAtLeases ? await scanLeases(edit) : undefined;
-  const own = await plan.lease.read(edit, plan.leaseMs, plan.outcomes.keys(), plan.isUncertain, all);
+  const own = await plan.lease.read(edit, plan.outcomes.keys(), plan.isUncertain, all);
   return { own, others: all ?? new Map() };
 }
 
@@ -149,7 +149,7 @@ async function settlePickups(edit: QueueEdit, records: LeaseRecords, plan: Round
     if (putReplacement(edit, job)) replaced.add(job.claim);
     else settle(edit, job, plan.outcomes.get(job.claim), whereabouts);
   }
-  // Pages outlive their main record only if a worker of 0.4 has deleted it. The round then writes it again.
+  // Pages outlive their main record only if that cannot be read. The round then writes it again.
   const lacksMainRecord = found.size > 0 && records.get(plan.lease.mainKey(edit)) === undefined;
   return { found, kept, replaced, hasChanged: ended.length > 0 || lacksMainRecord };
 }
