@@ -58,7 +58,6 @@ export {
   needsCurrentRows,
   type SchemaChange,
   type StoredIndex,
-  standInVersion,
 } from './indexes/index-catalog.ts';
 export { decodedContent, valueAt } from './indexes/index-field.ts';
 export { type FieldCondition, type FieldKind, type IndexKind, plainField } from './indexes/index-kind.ts';

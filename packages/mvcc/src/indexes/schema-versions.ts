@@ -14,7 +14,6 @@ import {
   hasCurrentRows,
   IndexRows,
   indexMismatch,
-  standInVersion,
 } from '@flotilla/txn-format';
 import { storedIn } from '../entries/entry-step.ts';
 import type { LeaderMemory } from '../memory/region-knowledge.ts';
@@ -22,8 +21,8 @@ import { KeyRecords } from '../records/key-records.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
+import { olderCatalogRefusal } from './catalog-refusal.ts';
 import { FormerWrites } from './former-writes.ts';
-import { olderCatalogRefusal, olderClientRefusal } from './older-clients.ts';
 import { readSchema, recordSchema, type Schema } from './schema-record.ts';
 
 /** What a store needs from outside its regions to know the schemas of collections. */
@@ -89,7 +88,7 @@ export class SchemaVersions {
     }
     const schema = this.#schemasOf(view).known.get(prefix) ?? this.#load(prefix, view, scope);
     const schemaVersion = named >= currentWriterFlag && named !== schema?.version ? named - currentWriterFlag : named;
-    if (schema === undefined || schemaVersion > schema.version || isOlderClient(schemaVersion, schema)) {
+    if (schema === undefined || schemaVersion > schema.version) {
       scope.awaited = (context) => this.raise(context, prefix, schemaVersion);
       return schemaUnknown;
     }
@@ -155,8 +154,6 @@ export class SchemaVersions {
       if (view.type === 'refused') return view.error;
       const schemas = this.#schemasOf(view.value);
       const known = schemas.known.get(prefix);
-      if (known !== undefined && isOlderClient(schemaVersion, known))
-        return this.#refuseOlderClient(prefix, view.value);
       if ((known?.version ?? -1n) >= schemaVersion) return undefined;
       if (hasRead) return schemas.known.has(prefix) ? mismatchOf(prefix) : schemaUnknown;
       if (this.#hasCatalog(prefix, view.value)) {
@@ -172,14 +169,6 @@ export class SchemaVersions {
       const refusal = await schemas.learning;
       if (refusal !== undefined) return refusal;
     }
-  }
-
-  /** Names the indexes that the client cannot keep. If they are gone, the client is only told to read the catalog again. */
-  async #refuseOlderClient(prefix: string, view: RegionView): Promise<Refusal> {
-    const refusalBy = (catalog: Uint8Array | undefined) =>
-      olderClientRefusal(collectionOf(prefix), catalog) ?? mismatchOf(prefix);
-    if (this.#hasCatalog(prefix, view)) return refusalBy(catalogIn(view, this.#steps.scopeOf(view), prefix));
-    return (this.source as CatalogSource).read(catalogKeyOf(prefix)).then(refusalBy, () => schemaUnknown);
   }
 
   #schemasOf(view: RegionView): RegionSchemas {
@@ -248,10 +237,6 @@ function catalogIn(view: RegionView, scope: RequestScope, prefix: string): Uint8
 /** The name in the `keyText` of a collection's prefix or catalog. */
 function collectionOf(prefix: string): string {
   return Buffer.from(prefix.slice(entriesText.length, -1), 'latin1').toString();
-}
-
-function isOlderClient(schemaVersion: bigint, { version }: Schema): boolean {
-  return schemaVersion === standInVersion && version > standInVersion;
 }
 
 function schemaOf(catalog: Uint8Array | undefined): Schema {

@@ -23,10 +23,7 @@ export interface OpenTransactionStoreOptions
   readonly channels?: StoreChannels | undefined;
   /** How the store reaches its own regions. With this or `channels`, the store finishes the work on indexes that clients have left. */
   readonly localStore?: (() => LocalStore) | undefined;
-  /**
-   * The store's database, from which long pushdown scans are read. It is marked against release 0.4 before it gets an index that this
-   * release cannot keep.
-   */
+  /** The store's database, from which long pushdown scans are read. */
   readonly kvEngine?: Engine | undefined;
 }
 

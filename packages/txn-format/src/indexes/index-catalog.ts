@@ -4,10 +4,9 @@
 //
 // Anybody who may write the collection can store anything under these keys, and nodes read them. So each field has a rule.
 //
-// Catalog format 2 adds indexes that have a `kind`, and release 0.4 reads it too. That release has to go on looking up by the other
-// indexes, but must never keep rows beside such an index. So an index with a kind is stored inside a stand-in, whose name asks for an
-// upgrade and which has no rows. The catalog then has `standInVersion` in the field in which 0.4 expects the schema version, and
-// stores refuse the clients that name that version. A catalog without such an index differs from format 1 only by its number.
+// Catalog format 2 adds indexes that have a `kind`. Such an index is stored inside a stand-in without rows, and the catalog then has
+// `standInVersion` in the field `generation`, and its schema version in a field of its own. A catalog without such an index differs from format 1
+// only by its number.
 //
 // Catalog format 3 adds indexes with rows 4. Such an index is known by its id, which release 0.8 keeps when it writes a catalog. So that release can use such an index, and change
 // the catalog. Where it must not look an index up or build it, the index is stored under `current`, in a record that has another name and
@@ -148,8 +147,8 @@ export const catalogLimits = {
 /** The most characters of a collection's name. */
 export const maxCollectionNameLength = 128;
 
-/** The schema version that release 0.4 finds in a catalog with an index that it cannot keep. No real version is so low. */
-export const standInVersion = 1n;
+/** The `generation` of a stored catalog that has an index with a kind. No real version is so low. */
+const standInVersion = 1n;
 
 const currentIdBase = 1n << 62n;
 const standInNote = 'needs release 0.5';
@@ -231,7 +230,7 @@ const catalogRule = also(
     failures: orElse(list(catalogLimits.failures, failureRule), []),
   }),
   ({ dropped, generation, indexes, schemaVersion = generation }) => {
-    // Stores would take the node that enforces this version for a client of release 0.4, and refuse it for ever.
+    // A store of 0.8 would refuse the node that enforces this version for ever.
     if (schemaVersion === String(standInVersion)) return false;
     if (indexes.filter((index) => !isRebuild(index)).length > catalogLimits.indexes) return false;
     const ids = [...indexes.map(({ id }) => id), ...dropped];
@@ -279,7 +278,6 @@ export function decodeCatalog(value: Uint8Array | undefined): IndexCatalog {
   return { generation: schemaVersion, indexes, dropped, failures, ...(retired?.length ? { retired } : {}) };
 }
 
-/** Whether a catalog has an index that release 0.4 cannot keep. */
 function hasIndexKinds({ indexes }: IndexCatalog): boolean {
   return indexes.some(({ kind }) => kind !== undefined);
 }
