@@ -1,10 +1,11 @@
 import { MemoryDisk } from '@flotilla/engine';
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
-import { clusterVersionOf, versionFieldsOf } from '@flotilla/scheduler-client';
+import { clusterVersionOf, reachableVersionOf, refuseOlderCluster, versionFieldsOf } from '@flotilla/scheduler-client';
 import { expect, test } from 'vitest';
 import { balanceRegion } from '../src/balance/balance-region.ts';
 import { checkReplicas } from '../src/checker/replica-checker.ts';
+import { layoutKeys } from '../src/data-layout.ts';
 import { checkRegion } from '../src/index.ts';
 import { openCore, peer, region, report, store } from './fixtures.ts';
 
@@ -184,3 +185,34 @@ test('the record of an older store counts as version 8, except while that store 
   await world.advance(120_000);
   expect(clusterVersionOf(core.getStoreRecords())).toBe(8);
 });
+
+test.each([
+  ['0.7', ofRelease(7)],
+  ['0.4', { hasCollections: true }],
+])(
+  'a stopped cluster of release %s takes its upgraded stores back, and no store of that release',
+  async (release, told) => {
+    const [runtime, disk] = [new SimulatedWorld(1).createRuntime('scheduler'), new MemoryDisk()];
+    const older = (id: number) => metapb.Store.create({ ...store(id), ...told });
+    const first = await openCore(runtime, disk);
+    await first.core.bootstrap(older(1), region());
+    await first.core.close();
+    const batch = first.engine.batch();
+    for (const id of [2, 3]) batch.put(layoutKeys.store(id), metapb.Store.encode(older(id)));
+    await first.engine.write(batch, { sync: true });
+    await first.engine.close();
+
+    const { core } = await openCore(runtime, disk);
+    const scheduler = { getAllStores: async () => core.getStoreRecords() };
+    expect(core.getStoreRecords()).toHaveLength(3);
+    for (const id of [2, 1, 3]) {
+      await refuseOlderCluster(scheduler, undefined, id);
+      await expect(core.putStore(older(id))).rejects.toThrow(`store ${id} runs release ${release}`);
+      await core.putStore({ ...store(id), ...versionFieldsOf(5) });
+      expect([clusterVersionOf(core.getStoreRecords()), reachableVersionOf(core.getStoreRecords())]).toEqual([
+        8,
+        id === 3 ? 9 : 8,
+      ]);
+    }
+  },
+);
