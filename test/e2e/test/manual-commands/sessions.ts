@@ -15,7 +15,6 @@ export const notRun: Readonly<Record<string, string>> = {
   'npm run build': 'It changes the checkout. Every run of the tests begins with it.',
   'npm run format': 'It changes the checkout.',
   'npm run docs': 'It builds the checkout, and serves until it is stopped. The site has tests of its own.',
-  'npm run explore': 'It builds the checkout and takes minutes. The simulation has tests of its own.',
   'npm run release-check': 'It runs this test, and takes hours.',
   'npm run chaos --': 'It builds the checkout and takes minutes. The test chaos covers its command line.',
   'npm run bench --': 'It builds the checkout and takes minutes. The benchmarks have tests of their own.',
