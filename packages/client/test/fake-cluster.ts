@@ -286,6 +286,8 @@ function serveCommands(handlers: Record<string, UntypedHandleCall>) {
         const name = path.slice(path.lastIndexOf('/') + 1).replace('Raw', 'raw');
         const handle = handlers[name] as (call: { request: unknown }, answer: sendUnaryData<unknown>) => void;
         handle({ request: requestDeserialize(asBuffer(request)) }, (error, response) => {
+          // In an answer this status would say that the store has not begun with the command.
+          if ((error as { code: status } | null)?.code === status.UNAVAILABLE) return void call.emit('error', error);
           const outcome = error === null ? { response: responseSerialize(response) } : (error as { code: status });
           call.write({ answers: [flotillapb.CommandAnswer.create({ id, ...outcome })], isDraining: false });
         });

@@ -72,6 +72,8 @@ describe('following leaders and regions', () => {
     await client.put(bytes('a'), bytes('1'));
     cluster.killStore(1);
     cluster.moveLeader(1, 2);
+    // A write on a stream that is not yet known to be lost would have an unknown outcome.
+    expect(await client.get(bytes('a'))).toEqual(bytes('1'));
     await client.put(bytes('a'), bytes('2'));
     expect(await client.get(bytes('a'))).toEqual(bytes('2'));
   });
@@ -81,9 +83,9 @@ describe('following leaders and regions', () => {
     await client.put(bytes('a'), bytes('1'));
     const before = cluster.addresses.get(1);
     cluster.killStore(1);
-    const write = client.put(bytes('a'), bytes('2'));
+    const read = client.get(bytes('a'));
     await cluster.startStore(1);
-    await write;
+    expect(await read).toEqual(bytes('1'));
     expect(cluster.addresses.get(1)).not.toBe(before);
   });
 
@@ -112,11 +114,11 @@ describe('what a failure means', () => {
     const { client, cluster } = await startTestCluster({ maxAttempts: 6 });
     await client.put(bytes('a'), bytes('1'));
     for (const storeId of [1, 2, 3]) cluster.killStore(storeId);
+    await expect(client.get(bytes('a'))).rejects.toMatchObject({ code: 'unavailable' });
     await expect(client.put(bytes('a'), bytes('2'))).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining('cannot be reached'),
     });
-    await expect(client.get(bytes('a'))).rejects.toMatchObject({ code: 'unavailable' });
   });
 
   it('names the last failure and the time, also in the stack that Node prints', async () => {
