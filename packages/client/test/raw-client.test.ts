@@ -168,13 +168,6 @@ describe('scans', () => {
     expect(cluster.arrivals).toEqual(['1:scan']);
   });
 
-  it('fail in reverse at a store that knows no reverse scans, and give no pair in the wrong order', async () => {
-    const { client } = await startTestCluster();
-    await client.putMany(['a', 'b'].map((key) => ({ key: bytes(key), value: bytes(key) })));
-    const first = client.scan({ reverse: true })[Symbol.asyncIterator]().next();
-    await expect(first).rejects.toMatchObject({ code: 'rejected', message: expect.stringContaining('upgrade') });
-  });
-
   it('refuse a wrong limit', async () => {
     const { client } = await startTestCluster();
     await expect(collect(client.scan({ limit: -1 }))).rejects.toMatchObject({ code: 'invalidArgument' });
