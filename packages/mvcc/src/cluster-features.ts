@@ -1,4 +1,4 @@
-/** What a store's transactions need to know of the cluster version. The directories are marked for this feature, so it stays allowed. */
+/** Whether a store writes the present layout. A node always does, and a test may begin with the former one. Once allowed, it stays so. */
 export interface ClusterFeatures {
   allows(feature: 'historyFamily'): boolean;
   /** Finds out whether the feature is allowed by now. Never rejects. Returns `undefined` if there is nothing to wait for. */
@@ -8,7 +8,7 @@ export interface ClusterFeatures {
 /** `true` where every reader of the records knows the family `history`; otherwise a function that asks whether that is so by now. */
 export type HistoryFamilySource = boolean | (() => Promise<boolean>);
 
-/** The features of a store whose owner decides on the layout, in place of the cluster version. */
+/** The features that follow from a store's option `hasHistoryFamily`. */
 export function featuresOf(source: HistoryFamilySource): ClusterFeatures {
   let isAllowed = source === true;
   const ask = async (isAllowedNow: () => Promise<boolean>): Promise<void> => {

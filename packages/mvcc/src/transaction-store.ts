@@ -3,7 +3,7 @@ import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { BackgroundScans } from './background-scans.ts';
-import { type ClusterFeatures, featuresOf, type HistoryFamilySource } from './cluster-features.ts';
+import { featuresOf, type HistoryFamilySource } from './cluster-features.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
 import { StoreSweepers } from './entries/store-sweepers.ts';
 import { EntryStore } from './entry-store.ts';
@@ -44,9 +44,7 @@ export interface TransactionStoreOptions {
   readonly runtime: Runtime;
   /** The cluster's time, which new leaders read. Without it the store is alone: no other store has ever led its regions. */
   readonly time?: ClusterTime | undefined;
-  /** What the cluster version allows; nothing unless given. */
-  readonly features?: ClusterFeatures | undefined;
-  /** Decides in place of `features` whether keys get their newest version in their head, and the others in the family `history`. */
+  /** True unless given. Tests turn it off to get keys in the layout before format 5, which a store has to read and convert. */
   readonly hasHistoryFamily?: HistoryFamilySource | undefined;
   /** Other sizes of caches and pages than the defaults. */
   readonly limits?: Partial<TransactionLimits> | undefined;
@@ -103,8 +101,7 @@ export class TransactionStore {
   constructor({
     arbiter,
     defaultLifetimeMs = 600_000,
-    features: ofCluster,
-    hasHistoryFamily,
+    hasHistoryFamily = true,
     indexAgent,
     kvEngine,
     limits: given,
@@ -134,7 +131,7 @@ export class TransactionStore {
         this.#reservations.forget(regionId);
       },
     };
-    const features = hasHistoryFamily === undefined ? (ofCluster ?? featuresOf(false)) : featuresOf(hasHistoryFamily);
+    const features = featuresOf(hasHistoryFamily);
     this.#steps = new RegionSteps({ features, hooks, limits, runtime, storage, time });
     this.time = this.#steps.schedulerTime;
     this.#reservations = this.#steps.reservations;
@@ -350,7 +347,7 @@ export class TransactionStore {
     if (entered.type === 'refused') return kvrpcpb.ScanLocksResponse.create({ regionError: entered.error });
     // A transaction that locks after this look commits above the safe point.
     this.#steps.maxReadTs.raise(request.maxVersion);
-    // Each garbage collection begins here, and converts the region once the cluster is upgraded.
+    // Each garbage collection begins here, and converts the region once the layout is allowed.
     await this.#steps.knowledge.features.refresh('historyFamily');
     const view = this.#steps.storage.view(contextOf(request));
     const convertedUpTo = view.type === 'done' ? this.#steps.knowledge.memory(view.value).conversion.upTo : undefined;

@@ -6,9 +6,9 @@ import { createEngineRegionStorage, TransactionStore } from '../src/index.ts';
 
 const key = Buffer.from('key');
 
-function storeOver(engine: MemoryEngine) {
+function storeOver(engine: MemoryEngine, hasHistoryFamily = true) {
   const runtime = new SimulatedWorld(1).createRuntime('store');
-  return new TransactionStore({ storage: createEngineRegionStorage(engine), runtime });
+  return new TransactionStore({ storage: createEngineRegionStorage(engine), runtime, hasHistoryFamily });
 }
 
 test('a lock stays in sight of scans when all versions of its key are collected', async () => {
@@ -38,14 +38,14 @@ test('garbage collection leaves nothing of a key that was only locked and given 
 
 test('a large garbage collection takes several snapshots, and leaves no key out between them', async () => {
   const engine = new MemoryEngine();
-  const store = storeOver(engine);
+  const store = storeOver(engine, false);
   const keys = Array.from({ length: 2_300 }, (_, at) => Buffer.from(`key ${at}`));
   for (const startVersion of [10n, 20n]) {
     const mutations = keys.map((one) => kvrpcpb.Mutation.create({ op: kvrpcpb.Op.Put, key: one, value: one }));
     await store.prewrite(kvrpcpb.PrewriteRequest.create({ mutations, primaryLock: keys[0]!, startVersion }));
     await store.commit(kvrpcpb.CommitRequest.create({ keys, startVersion, commitVersion: startVersion + 1n }));
   }
-  // Without a cluster version, the store keeps each key's head and versions in one family.
+  // The former layout keeps each key's head and versions in one family.
   const records = async () => (await engine.scan(dataRange('write', Buffer.of(), Buffer.of()))).length;
   expect(await records()).toBe(3 * keys.length);
   const snapshot = vi.spyOn(engine, 'snapshot');

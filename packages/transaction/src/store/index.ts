@@ -1,7 +1,6 @@
 export type {
   ClusterTime,
   FeedUser,
-  HistoryFamilySource,
   KeyRights,
   RecordChange,
   RecordRange,

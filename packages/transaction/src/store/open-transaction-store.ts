@@ -37,7 +37,7 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
     arbiter: new LockArbiter({ channels, runtime, schedulerClient }, timestamps),
     watermarks: new LeaderWatermarks({ channels, runtime, schedulerClient }),
     defaultLifetimeMs: options.defaultLifetimeMs,
-    hasHistoryFamily: options.hasHistoryFamily ?? true,
+    hasHistoryFamily: options.hasHistoryFamily,
     kvEngine: options.kvEngine,
     limits,
     pushdownWorker: options.pushdownWorker,

@@ -1,7 +1,6 @@
 export {
   type ClusterTime,
   type FeedUser,
-  type HistoryFamilySource,
   type KeyRights,
   type Lock,
   type LockKind,
