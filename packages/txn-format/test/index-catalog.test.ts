@@ -56,7 +56,7 @@ test('unknown fields and bad failures are left out of a catalog, and its indexes
   expect(decodeCatalog(stored({ ...catalog, ballast: 'x', failures: [null] }))).toEqual(catalog);
 });
 
-test('release 0.4 finds a stand-in for an index with a kind, and a schema version that stores refuse', () => {
+test('an index with a kind is stored inside a stand-in, and the schema version in a field of its own', () => {
   const mixed = { ...catalog, indexes: [index, { ...index, id: '8', name: 'byTag', kind }] };
   const jsonOf = (one: IndexCatalog) => JSON.parse(Buffer.from(contentOf(encodeCatalog(one))).toString());
   expect(decodeCatalog(encodeCatalog(mixed))).toEqual(mixed);

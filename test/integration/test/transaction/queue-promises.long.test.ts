@@ -170,7 +170,7 @@ test('a job writes no more beside 500 running jobs than beside 10, and those ret
   expect(await cluster.run(queue.counts())).toEqual(empty);
 });
 
-test('the pages of a lease are kept alive for workers of 0.4, and end with their jobs', async () => {
+test('the pages of a lease live by the time of its main record, and end with their jobs', async () => {
   await using cluster = await TestCluster.start(1);
   const { client, queue } = processOf(cluster, 'worker');
   const records = client.collection<{ untilMs: number }>('queue:mails');
@@ -184,7 +184,7 @@ test('the pages of a lease are kept alive for workers of 0.4, and end with their
     return times;
   };
   const [mainMs = 0, ...pagesMs] = await cluster.run(timesOfLease());
-  expect(pagesMs.map((ms) => ms >= mainMs)).toEqual([true, true]);
+  expect(pagesMs.map((ms) => ms < mainMs - 200)).toEqual([true, true]);
   expect(await cluster.run(queue.counts())).toEqual({ ...empty, active: 40 });
   await pass(cluster, 1_000);
   expect(await cluster.run(timesOfLease())).toEqual([]);
