@@ -129,7 +129,7 @@ export {
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';
 export { PushdownSelection, type RowOrder } from './rows/pushdown-selection.ts';
 export { type RowCondition, rowConditionOf, rowFieldsReaderOf } from './rows/row-condition.ts';
-export { type Field, RowWorkError, rowWorkLimits } from './rows/row-work.ts';
+export { RowWorkError, rowWorkLimits } from './rows/row-work.ts';
 export { type GroupOrder, type GroupTotals, groupReaderOf, Totals } from './rows/totals.ts';
 export {
   countOnly,
@@ -174,6 +174,7 @@ export type { TransactionFate } from './transaction-fate.ts';
 export { fitsTuple, type TuplePart, tupleBehind, tuplePartsFrom, tuplePartsOf, tuplePartText } from './tuple-part.ts';
 export { comparisonWith } from './values/comparison.ts';
 export { comparedContent } from './values/content.ts';
+export type { Field } from './values/field.ts';
 export { asReadFromJson, asWrittenInJson, parseExactJson } from './values/json-digits.ts';
 export {
   type Comparable,

@@ -5,10 +5,10 @@ import { storedValue } from '../src/entry-value.ts';
 import { Calendar } from '../src/rows/calendar.ts';
 import { type Condition, decodeCondition, encodeCondition } from '../src/rows/condition.ts';
 import { matcherOf } from '../src/rows/matcher.ts';
-import type { Field } from '../src/rows/row-work.ts';
 import { Totals } from '../src/rows/totals.ts';
 import { countOnly, decodeTotalsSpec, encodeTotalsSpec, type TotalsSpec } from '../src/rows/totals-spec.ts';
 import { tupleBehind } from '../src/tuple-part.ts';
+import type { Field } from '../src/values/field.ts';
 
 const ascending: Field[] = [
   ...[null, Buffer.of(), Buffer.of(0), '', 'a', 'a\0', 'ab', '\ud800', '\uffff', '😀'],

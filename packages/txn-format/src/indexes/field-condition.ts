@@ -1,8 +1,8 @@
 // The conditions of a partial index, as the catalog has them.
-import { valueMatcherOf } from '../rows/matcher.ts';
-import { type Field, fieldAsJson, fieldRule } from '../rows/row-work.ts';
+import { equalityWith } from '../values/comparison.ts';
+import { type Field, fieldAsJson, fieldRule } from '../values/field.ts';
 import { asWrittenInJson } from '../values/json-digits.ts';
-import { namesOf } from '../values/path.ts';
+import { fieldAt, namesOf } from '../values/path.ts';
 import { fieldText } from './field-bytes.ts';
 import { formerFieldOf, isFormerPart, valueAt } from './index-field.ts';
 import { type FieldCondition, plainField } from './index-kind.ts';
@@ -23,11 +23,15 @@ export function fieldOfCondition({ text, type }: FieldCondition): Field {
 
 /** The test of rows 4, which is that of the same `where` in a query. */
 export function testOf(condition: FieldCondition): ConditionTest {
-  const matcherFor = (field: Field) => valueMatcherOf({ op: 'oneOf', path: condition.path, fields: [field] });
+  const path = namesOf(condition.path);
   const field = fieldOfCondition(condition);
-  const matches = matcherFor(field);
-  const matchesJson = typeof field === 'number' ? matcherFor(asWrittenInJson(field)) : matches;
-  return ({ isJson, value }) => (isJson ? matchesJson : matches)(value);
+  const equals = equalityWith([field]);
+  const equalsInJson = typeof field === 'number' ? equalityWith([asWrittenInJson(field)]) : equals;
+  return ({ isJson, value }) => {
+    const test = isJson ? equalsInJson : equals;
+    const found = fieldAt(value, path);
+    return value !== undefined && (Array.isArray(found) ? found.some(test) : test(found));
+  };
 }
 
 /** The test of rows 3: the whole field has the same type and the same value. */

@@ -1,11 +1,12 @@
 // The first rows of an ordered scan. A row is the sort fields of an entry and its stored key; the values stay where they are.
 import { keyText } from '@flotilla/region';
 import { also, count, flag, list, optional, type RecordRule, record, text } from '../record-rules.ts';
+import type { Field } from '../values/field.ts';
 import { compareValues } from '../values/order.ts';
 import { cellOf, cellRule, fieldOf, sizeOfField } from './field-column.ts';
 import { LeastItems } from './least-items.ts';
 import type { FieldReaders } from './matcher.ts';
-import { type Field, pathRule, RowWorkError, rowWorkLimits } from './row-work.ts';
+import { pathRule, RowWorkError, rowWorkLimits } from './row-work.ts';
 
 /** A field by which entries are sorted. */
 export interface SortField {

@@ -1,9 +1,9 @@
 // The groups of some totals lie in columns. A group is its position in all of them, its slot, and so costs no object of its own.
 import { types } from 'node:util';
+import { type Field, fieldAsJson } from '../values/field.ts';
 import { compareValues, identityOf } from '../values/order.ts';
 import { ExactSum, sumRule } from './exact-sum.ts';
 import { sizeOfField } from './field-column.ts';
-import { type Field, fieldAsJson } from './row-work.ts';
 
 /** Hears by how many bytes the strings and bytes of a column have grown. */
 export type Hold = (bytes: number) => void;

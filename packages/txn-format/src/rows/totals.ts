@@ -6,6 +6,7 @@ import { count } from '../record-rules.ts';
 import { shownTransactionalKey } from '../shown-key.ts';
 import { tuplePartsFrom } from '../tuple-part.ts';
 import { comparedContent } from '../values/content.ts';
+import { type Field, fieldAsJson } from '../values/field.ts';
 import { kindOf } from '../values/kind.ts';
 import { compareValues } from '../values/order.ts';
 import { BestRows } from './best-rows.ts';
@@ -15,7 +16,7 @@ import { cellOf, cellRule, fieldOf } from './field-column.ts';
 import { ExtremeColumn, GroupSlots, SumColumn } from './group-columns.ts';
 import { LeastItems } from './least-items.ts';
 import { type FieldReaders, valueMatcherOf, valueReaders } from './matcher.ts';
-import { decodedJson, encodedJson, type Field, fieldAsJson, RowWorkError, rowWorkLimits } from './row-work.ts';
+import { decodedJson, encodedJson, RowWorkError, rowWorkLimits } from './row-work.ts';
 import type { Grouping, TotalsSpec } from './totals-spec.ts';
 
 /** The totals of one group, in the order of the specification's lists. Null stands for what no entry has. */
