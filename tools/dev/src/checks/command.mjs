@@ -28,7 +28,6 @@ export async function runChecks(checks, { tier, all, only, moreArgs }) {
   const stop = new AbortController();
   setMaxListeners(0, stop.signal);
   for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => stop.abort());
-  rmSync(join(root, reportsFolder), { recursive: true, force: true });
   // The end-to-end checks install the package here once, and share it.
   using installation = mkdtempDisposableSync(join(tmpdir(), 'flotilla-installation-'));
   const env = quietNx({
@@ -43,11 +42,14 @@ export async function runChecks(checks, { tier, all, only, moreArgs }) {
   /** @type {(names: readonly string[], args: readonly string[]) => Promise<void>} */
   const run = async (names, args) => {
     if (names.length === 0 || stop.signal.aborted) return;
+    /** @param {string} name */
+    const fileOf = (name) => join(root, reportsFolder, `${name}.json`);
+    for (const name of names) rmSync(fileOf(name), { force: true });
     const child = spawn(process.execPath, args, { cwd: root, env, stdio: ['ignore', 'inherit', 'inherit'] });
     stop.signal.addEventListener('abort', () => child.kill());
     await once(child, 'exit');
     for (const name of names) {
-      const file = join(root, reportsFolder, `${name}.json`);
+      const file = fileOf(name);
       if (existsSync(file)) results.set(name, JSON.parse(readFileSync(file, 'utf8')));
       else if (!stop.signal.aborted)
         results.set(name, { passed: 0, failed: 1, seconds: 0, failure: 'it has no result' });
