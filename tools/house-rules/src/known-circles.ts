@@ -69,6 +69,6 @@ export const knownCircles: Readonly<Record<string, readonly (readonly string[])[
       'split',
     ],
   ],
-  'packages/rpc/src': [['grpc', 'request-error.ts', 'unary-method.ts']],
+  'packages/rpc/src': [['grpc', 'request-error.ts']],
   'packages/scheduler/src': [['balance', 'checker', 'operator', 'settings', 'view']],
 };

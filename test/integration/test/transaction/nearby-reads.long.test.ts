@@ -314,23 +314,6 @@ test('a read gets a newer snapshot when the old one is collected, and no entry t
   expect(await cluster.run(reader.notes.count({}, recent))).toBe(3);
 });
 
-test('the leader answers where the stores do not know the call', async () => {
-  const { cluster, connect } = await start();
-  const cause = Object.assign(new Error('method: unknown'), { code: 12 });
-  let refusals = 0;
-  const outcome = () => {
-    refusals += 1;
-    return { type: 'refused', isInvalid: false, cause } as const;
-  };
-  const reader = connect('reader', { outcome });
-  expect(await reader.get()).toBe(1);
-  expect(await reader.get()).toBe(1);
-  expect(refusals).toBe(1);
-  expect(await cluster.run(connect('counter', { outcome }).notes.count({}, recent))).toBe(3);
-  const { db, notes } = connect('viewer', { outcome });
-  expect(await cluster.run(db.snapshot(recent).then((view) => view.in(notes).get('a')))).toBe(1);
-});
-
 test('a user reads nearby only what the user may read, and can neither delete nor ask for a watermark', async () => {
   const { cluster, connect } = await start();
   const admit = userOf(cluster, 'notes');
