@@ -159,7 +159,7 @@ export {
   structuredContent,
   structuredMark,
 } from './structured-content.ts';
-export { durationUnits, type KeptTemporalName, keptTemporalNameOf, keptTemporalNames } from './temporal-tags.ts';
+export { durationUnits, type KeptTemporalName, keptTemporalNameOf, keptTemporalNames } from './temporal-classes.ts';
 export {
   earlierOf,
   isShortlyBefore,

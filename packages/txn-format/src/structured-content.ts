@@ -6,7 +6,8 @@
 import { copyToOwnBuffer, viewInThisRealm } from '@flotilla/runtime';
 import { type DecodeOptions, decode, Token, Tokenizer, Type } from 'cborg';
 import * as extended from 'cborg/extended';
-import { keptTemporalNameOf, temporalDecoders, temporalTokens } from './temporal-tags.ts';
+import { keptTemporalNameOf } from './temporal-classes.ts';
+import { temporalDecoders, temporalTokens } from './temporal-tags.ts';
 
 /** The first bytes of a structured value. */
 export const structuredMark: Uint8Array = Uint8Array.of(0xd9, 0xd9, 0xf7);

@@ -8,45 +8,12 @@
 //
 //   27(["Temporal.Duration", years, months, …, nanoseconds])      27(["Temporal.PlainTime", text of RFC 9557])
 import { type DecodeOptions, objectToTokens, Token, Type } from 'cborg';
-
-/** The classes of Temporal that structured values keep. */
-export const keptTemporalNames = [
-  'Instant',
-  'ZonedDateTime',
-  'PlainDate',
-  'PlainDateTime',
-  'PlainTime',
-  'Duration',
-] as const;
-
-/** The name of such a class. */
-export type KeptTemporalName = (typeof keptTemporalNames)[number];
-
-/** The fields of a Duration, in the order of its constructor's parameters. */
-export const durationUnits = [
-  'years',
-  'months',
-  'weeks',
-  'days',
-  'hours',
-  'minutes',
-  'seconds',
-  'milliseconds',
-  'microseconds',
-  'nanoseconds',
-] as const;
+import { durationUnits, type KeptTemporalName, namesByTag } from './temporal-classes.ts';
 
 const tags = { object: 27, days: 100, time: 1001 } as const;
 const keys = { seconds: 1, nanoseconds: -9, zone: -10, suffixes: -11 } as const;
 const isoCalendar = 'iso8601';
 const secondNanos = 1_000_000_000n;
-const namesByTag = new Map<unknown, KeptTemporalName>(keptTemporalNames.map((name) => [`Temporal.${name}`, name]));
-
-/** The class of a value, if it is among `keptTemporalNames`. */
-export function keptTemporalNameOf(value: unknown): KeptTemporalName | undefined {
-  if (typeof value !== 'object' || value === null) return undefined;
-  return namesByTag.get((value as { readonly [Symbol.toStringTag]?: unknown })[Symbol.toStringTag]);
-}
 
 /** The CBOR of a value of the named class. */
 export function temporalTokens(name: KeptTemporalName, value: object): ReturnType<typeof objectToTokens> {
