@@ -2,12 +2,16 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { inspect } from 'node:util';
 import { TestCluster, type TestNode } from '@flotilla/test-harness';
 import * as present from '@flotilla/transaction';
+import * as fc from 'fast-check';
 import * as flotilla from 'flotilla';
-import { expect, type TestContext, test, vi } from 'vitest';
+import { expect, type TestContext, test } from 'vitest';
 import { buildPreviousRelease } from '../../compat/src/index.ts';
 import { collectionPrefix } from '../src/from-checkout.ts';
+
+type Tasks = Awaited<ReturnType<typeof mixedClients>>['newer'];
 
 const byOwner = { on: ['owner', 'due'] };
 const refusal = { code: 'invalidArgument', message: expect.stringContaining('upgrade the client') };
@@ -37,7 +41,14 @@ async function mixedClients(context: TestContext) {
     await newer.client.collect(600_000);
     for (let round = 0; round < 40; round += 1) await Promise.all([meanwhile(), newer.runtime.timers.sleep(100)]);
   };
-  return { cluster, newer: newer.tasks, older: older.tasks, rebuild, run };
+  return {
+    clients: [older.client, newer.client] as const,
+    cluster,
+    newer: newer.tasks,
+    older: older.tasks,
+    rebuild,
+    run,
+  };
 }
 
 test('an index of 0.8 is rebuilt while clients of both releases write and look up', async (context) => {
@@ -88,6 +99,54 @@ test('an index of 0.8 is rebuilt while clients of both releases write and look u
   });
 });
 
+test('the rows of 0.8 give what a new index gives, and a lookup that they can answer reads no other entries', async (context) => {
+  const { clients, run } = await mixedClients(context);
+  const noon = '2026-05-01T12:00Z';
+  const plain = [1, 5, 7.5, 'a', 'b', true, noon, '2026-05-02T01:00+14:00', '2026-05-01 12:00:01+00', Date.parse(noon)];
+  const bound = fc.constantFrom<unknown>(...plain);
+  const ranges = fc
+    .tuple(fc.constantFrom<unknown>(1, 2, 'ada'), bound, bound)
+    .chain(([owner, one, other]) =>
+      fc.constantFrom<object>(
+        { equals: owner },
+        { equals: [owner, one] },
+        { equals: owner, gte: one },
+        { equals: owner, lt: one },
+        { start: [owner, one], end: [owner, other] },
+        { after: [owner, one], end: [owner, other], reverse: true },
+      ),
+    );
+  const sampled = await fc.sample(ranges, { numRuns: 120, seed: 1 });
+  await run(async () => {
+    for (const values of ['json', 'structured'] as const) {
+      const [older, newer] = clients.map((client) => client.collection(values, { values })) as [Tasks, Tasks];
+      await older.createIndex('former', byOwner);
+      await newer.createIndex('current', byOwner);
+      const entries = ['ada', 1, 2].flatMap((owner) => [...plain, null].map((due): object => ({ owner, due })));
+      if (values === 'structured')
+        entries.push({ owner: 2n, due: 1 }, { owner: 1, due: 5n }, { owner: 1, due: new Date(noon) });
+      await newer.batch(entries.map((value, at) => ({ type: 'put', key: `k${at}`, value })));
+      const keys = (name: string, range: object) => Array.fromAsync(newer.by(name).keys(range));
+      for (const range of sampled)
+        expect(await keys('former', range), inspect(range)).toEqual(await keys('current', range));
+      expect(await newer.indexes()).toContainEqual(expect.objectContaining({ name: 'former', needsRebuild: true }));
+
+      // A read of the whole collection would conflict with the write.
+      const tx = await clients[1].begin({ isolation: 'serializable' });
+      const limit = values === 'json' ? { gt: noon } : { gt: 5, lt: 9 };
+      expect(
+        await tx
+          .in(newer)
+          .by('former')
+          .count({ equals: 'ada', ...limit }),
+      ).toBe(1);
+      await newer.put('other', { owner: 'bob', due: 1 });
+      tx.in(newer).put('own', {});
+      await tx.commit();
+    }
+  });
+});
+
 test('a node that starts begins a rebuild, and goes on with it after crashes', async (context) => {
   const { cluster, newer, older, run } = await mixedClients(context);
   const keys = Array.from({ length: 300 }, (_, at) => `${at % 2 === 0 ? 'a' : 'z'}${at}`);
@@ -133,8 +192,6 @@ test('short runs rebuild the indexes of a directory of 0.8', async (context) => 
   const former = await released<typeof flotilla>(context, 'packages/flotilla/dist/main/index.js');
   const directory = await mkdtemp(join(tmpdir(), 'flotilla-rebuild-'));
   context.onTestFinished(() => rm(directory, { recursive: true, force: true }));
-  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  context.onTestFinished(() => emitWarning.mockRestore());
   {
     await using db = await former.open(directory);
     const tasks = db.collection('tasks');
@@ -150,10 +207,32 @@ test('short runs rebuild the indexes of a directory of 0.8', async (context) => 
     const tasks = db.collection('tasks');
     needsRebuild = (await tasks.indexes())[0]?.needsRebuild === true;
     if (runs === 0) {
-      expect(await tasks.by('byOwner').count(1)).toBe(500);
-      expect(emitWarning.mock.calls).toMatchObject([[expect.any(String), { code: 'FLOTILLA_INDEX_NOT_REBUILT' }]]);
+      expect(needsRebuild).toBe(true);
       expect(await tasks.by('byOwner').clear(0)).toBe(1_000);
     }
-    if (!needsRebuild) expect(await tasks.by('byOwner').count(1)).toBe(1_000);
+    expect(await tasks.by('byOwner').count(1)).toBe(1_000);
   }
+});
+
+test('the rows of 0.8 in a backup serve lookups after a restore, and are rebuilt', async (context) => {
+  const former = await released<typeof flotilla>(context, 'packages/flotilla/dist/main/index.js');
+  const root = await mkdtemp(join(tmpdir(), 'flotilla-rebuild-'));
+  context.onTestFinished(() => rm(root, { recursive: true, force: true }));
+  const [backup, restored] = [join(root, 'all.backup'), join(root, 'restored')];
+  {
+    await using db = await former.open(join(root, 'data'));
+    const tasks = db.collection('tasks', { values: 'structured' });
+    await tasks.createIndex('byOwner', byOwner);
+    for (const [key, due] of Object.entries({ a: 7, b: null, c: 5n })) await tasks.put(key, { owner: 'ada', due });
+    await db.backup(backup);
+  }
+  await flotilla.restore(backup, restored);
+  await using db = await flotilla.open(restored);
+  const tasks = db.collection('tasks', { values: 'structured' });
+  const keys = () => Array.fromAsync(tasks.by('byOwner').keys('ada'));
+  expect(await keys()).toEqual(['b', 'c', 'a']);
+  const rebuilt = [{ name: 'byOwner', on: byOwner.on, unique: false, state: 'ready' }];
+  await expect.poll(() => tasks.indexes(), { timeout: 30_000 }).toEqual(rebuilt);
+  expect(await keys()).toEqual(['b', 'c', 'a']);
+  expect(await tasks.checkIndex('byOwner')).toMatchObject({ indexed: 3, faults: [] });
 });

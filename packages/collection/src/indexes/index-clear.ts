@@ -20,7 +20,7 @@ import { indexWrites } from '../observed-calls.ts';
 import { refuseInClosures } from '../running-closures.ts';
 import { checkClearRange } from './clear-range.ts';
 import { Clearing, clearSelectorOf } from './clearing.ts';
-import { isAnsweredByRows, rowsOfEntries } from './former-rows.ts';
+import { isAnsweredIn, rowsOfEntries } from './former-rows.ts';
 import type { IndexClear, IndexRange, IndexValue } from './index-calls.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { holdsRow, isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
@@ -75,7 +75,7 @@ export class CollectionIndexView<Value, Key> extends IndexView<Value, Key, ReadO
       const reader = await this.#deps.snapshotReader(limits);
       const shape = this.#shape as CollectionShape<unknown, unknown>;
       const stored = await readyIndex(reader, shape.name, this.#name);
-      const isDerived = !isAnsweredByRows(stored, shape, asked);
+      const isDerived = !(await isAnsweredIn(reader, stored, shape, asked));
       const rows = isDerived ? new IndexRows(shape.name, stored.index, true) : stored;
       const prefixField = asked === bounds ? 'prefix' : 'equals';
       const range = await rowRange(reader, rows, shape, asked, false, prefixField, 'clear');

@@ -34,7 +34,7 @@ import { type TimeSelection, timeSelectionOf } from './time-pieces.ts';
 /** A range of rows. With a limit that is a time, it has only the rows that `holds` tells. */
 export interface RowRange extends StoredRange, Partial<TimeSelection> {
   /** The rows in ascending order, where they were worked out from the entries and are not stored. */
-  readonly derived?: readonly Row[] | undefined;
+  readonly derived?: readonly Pick<Row, 'key' | 'value'>[] | undefined;
   /** Takes each page of rows, where only they can tell whether a bound does what it seems to. */
   readonly inspect?: ((rows: readonly { readonly key: Uint8Array }[]) => void) | undefined;
 }

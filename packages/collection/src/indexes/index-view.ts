@@ -18,7 +18,7 @@ import { Aggregation, aggregateOptions } from '../rows/aggregation.ts';
 import { isListing, Listing, listingOptions } from '../rows/listing.ts';
 import { aggregateKeys } from '../rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from '../rows/where.ts';
-import { derivedRows, isAnsweredByRows, isTooLargeToRead } from './former-rows.ts';
+import { derivedRows, isAnsweredByRows, isAnsweredIn } from './former-rows.ts';
 import type { EntryDecoder, FoundEntry } from './found-entry.ts';
 import type { IndexLookups, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
@@ -468,7 +468,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
 
   /** Whether a lookup is known to read the stored rows, and not to work rows out from the entries. */
   #readsStored(rows: IndexRows, bounds: IndexRange<Key>): boolean {
-    return isAnsweredByRows(rows, this.#shape as CollectionShape<unknown, unknown>, bounds) || isTooLargeToRead(rows);
+    return isAnsweredByRows(rows, this.#shape as CollectionShape<unknown, unknown>, bounds);
   }
 
   /** The rows that a lookup reads, and their range. */
@@ -480,11 +480,13 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     prefixField: string,
   ) {
     const shape = this.#shape as CollectionShape<unknown, Key>;
-    if (!this.#readsStored(stored, bounds)) {
+    if (
+      !(stored.isCurrent || (await isAnsweredIn(reader, stored, shape as CollectionShape<unknown, unknown>, bounds)))
+    ) {
       const rows = new IndexRows(stored.collection, stored.index, true);
       const range = await rowRange(reader, rows, shape, bounds, isReverse, prefixField);
       const derived = await derivedRows(reader, shape as CollectionShape<unknown, unknown>, rows, range);
-      if (derived !== undefined) return { rows, range: { ...range, derived } };
+      return { rows, range: { ...range, derived } };
     }
     return { rows: stored, range: await rowRange(reader, stored, shape, bounds, isReverse, prefixField) };
   }

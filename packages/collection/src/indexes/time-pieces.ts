@@ -73,8 +73,8 @@ export function timeSelectionOf(
     const [low, high] = (descending ? [to, from] : [from, to]).map((text) => rows.keyOfBeginning(text, first));
     return { start: low as Uint8Array, end: prefixEnd(high as Uint8Array) };
   };
-  // The rows of an earlier release tell nothing of their texts, and a lookup in them warns.
-  const isUtc = (rows.index.hasOnlyUtcTexts === true || !rows.isCurrent) && !ignoreCase;
+  // The rows of an earlier release tell nothing of their texts.
+  const isUtc = rows.index.hasOnlyUtcTexts === true && !ignoreCase;
   const texts = within(spanOfTexts('0', '9'), ({ isLow, time }) => {
     const beginning = beginningAt(time.ms, isLow, isUtc);
     return spanOfTexts(beginning, beginning);
