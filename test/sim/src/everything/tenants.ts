@@ -1,6 +1,6 @@
 // A tenant leaves, again and again, while its entries change and its jobs run. Its entries go by an index's `clear`, and its jobs by a queue's.
 // Nothing that the tenant had before such a call may be there afterwards, and the tenant that stays must lose nothing.
-import { type Job, PermanentError, type QueueWorker } from '@flotilla/transaction';
+import { type Collection, type Job, PermanentError, type QueueWorker, type TupleKey } from '@flotilla/transaction';
 import { oneOf } from '../draws.ts';
 import { all, type Caller } from './caller.ts';
 
@@ -8,6 +8,8 @@ interface Owned {
   readonly tenant: string;
   readonly rank: number;
 }
+
+type OwnedKey = string | TupleKey;
 
 /** What the handler of a job does. */
 const conducts = ['resolves', 'throws', 'fails for good', 'runs long and throws'] as const;
@@ -41,7 +43,8 @@ export class Tenants {
 
   /** No fault may have begun. */
   async prepare(): Promise<void> {
-    await ownedOf(this.#writer).createIndex('tenant', { on: ['tenant', 'rank'] });
+    const keyParts = hasTupleKeys(this.#writer) ? [{ keyPart: 0 }] : [];
+    await ownedOf(this.#writer).createIndex('tenant', { on: ['tenant', ...keyParts, 'rank'] });
     const options = { concurrency: 4, attempts: 100, leaseMs: 2_000, backoffMs: 20, onError() {} };
     this.#worker = choresOf(this.#writer).work((job) => this.#handle(job), options);
   }
@@ -61,7 +64,7 @@ export class Tenants {
     // A job that was not cleared would keep the queue from draining, and hide the complaint.
     if (this.#eraser.scene.history.complaints.length === 0) await chores.drained(patience);
     await this.#worker?.close();
-    const left = new Set(await all(owned.keys(patience)));
+    const left = new Set((await all(owned.keys(patience))).map(String));
     for (const key of this.#stayingKeys) if (!left.has(key)) this.#complain(`the entry ${key} of ${staying} is gone`);
     const [counted, gone] = [this.counts['cleared entries'], this.#keys.size - left.size];
     if (this.#isCountExact && counted !== gone) this.#complain(`clear has counted ${counted} of ${gone} entries`);
@@ -77,11 +80,12 @@ export class Tenants {
     const { random } = this.#writer;
     const owned = ownedOf(this.#writer);
     const puts = Array.from({ length: random.integer(4, 30) }, (_, rank) => {
-      return { type: 'put', key: `${round}/${rank}`, value: { tenant: this.#drawTenant(0.2), rank } } as const;
+      const key = hasTupleKeys(this.#writer) ? [round, rank] : `${round}/${rank}`;
+      return { type: 'put', key, value: { tenant: this.#drawTenant(0.2), rank } } as const;
     });
-    const note = (key: string, value: Owned | undefined): void => {
-      this.#keys.add(key);
-      if (value?.tenant === staying) this.#stayingKeys.add(key);
+    const note = (key: OwnedKey, value: Owned | undefined): void => {
+      this.#keys.add(String(key));
+      if (value?.tenant === staying) this.#stayingKeys.add(String(key));
     };
     if (!(await attempt(this.#writer, 'batch of tenants', () => owned.batch(puts)))) {
       this.#isCountExact = false;
@@ -118,7 +122,8 @@ export class Tenants {
     const owned = ownedOf(this.#eraser);
     this.counts['cleared entries'] += await owned.by('tenant').clear({ equals: leaving }, limits);
     for await (const { key, value } of owned.scan(limits))
-      if (value.tenant === leaving && this.#keys.has(key)) this.#complain(`the entry ${key} has outlived a clear`);
+      if (value.tenant === leaving && this.#keys.has(String(key)))
+        this.#complain(`the entry ${key} has outlived a clear`);
   }
 
   async #clearJobs(limits: { signal?: AbortSignal; timeoutMs?: number }): Promise<void> {
@@ -166,8 +171,15 @@ async function attempt(caller: Caller, kind: string, call: () => Promise<unknown
   return (await caller.call({ kind, footprint: [], needs: [] }, () => call().then(() => true))) ?? false;
 }
 
-function ownedOf({ client }: Caller) {
-  return client.database.collection<Owned>('owned');
+/** In these seeds the index has a part of the key among its fields. */
+function hasTupleKeys({ scene }: Caller): boolean {
+  return scene.plan.seed % 2 === 1;
+}
+
+function ownedOf(caller: Caller) {
+  const { database } = caller.client;
+  const owned = hasTupleKeys(caller) ? database.collection('owned', { keys: 'tuple' }) : database.collection('owned');
+  return owned as unknown as Collection<Owned, OwnedKey>;
 }
 
 function choresOf({ client }: Caller) {
