@@ -6,6 +6,7 @@ import {
   type IndexProgress,
   indexAsJson,
   indexText,
+  keyKindOf,
   shownEntryKey,
   type TransactionClient,
 } from '@flotilla/transaction';
@@ -76,15 +77,16 @@ export const listIndexes: Command<InCollection> = async (context, args) => {
 export const createIndex: Command<OneIndex & IndexFlags> = async (context, args) => {
   const definition = indexOptionsOf(args);
   const hasKeyPart = [definition.on].flat().some((field) => typeof field === 'object' && 'keyPart' in field);
-  const index = await withClient(context, (client, limits) =>
-    withProgress(context, (onProgress) =>
+  const index = await withClient(context, async (client, limits) => {
+    if (hasKeyPart) await requireTupleKeys(client, args.in, limits);
+    return withProgress(context, (onProgress) =>
       (hasKeyPart ? client.collection(args.in, { keys: 'tuple' }) : client.collection(args.in)).createIndex(args.name, {
         ...definition,
         ...limits,
         onProgress,
       }),
-    ),
-  ).catch((cause: unknown) => {
+    );
+  }).catch((cause: unknown) => {
     if (!context.interrupt.aborted) throw cause;
     const text = 'stopped waiting; a build that has begun goes on in the cluster';
     throw new CommandError(text, exitCode.interrupted, {
@@ -94,6 +96,15 @@ export const createIndex: Command<OneIndex & IndexFlags> = async (context, args)
   });
   return printResult(context, indexAsJson(index), `index ${args.name} of ${args.in} is ready\n`);
 };
+
+/** Other keys have no parts, so the index would hold nothing. Tuples sort before texts, and the empty key is of every kind. */
+async function requireTupleKeys(client: Client, collection: string, limits: Limits): Promise<void> {
+  for await (const key of byteCollection(client, collection).keys({ after: new Uint8Array(0), limit: 1 }, limits)) {
+    if (keyKindOf(key) === 'tuple') return;
+    const text = `--on names a part of a tuple, but collection ${collection} has keys such as ${shownEntryKey(key)}`;
+    throw new CommandError(text, exitCode.badData);
+  }
+}
 
 /** `index drop NAME`. */
 export const dropIndex: Command<OneIndex> = async (context, args) => {

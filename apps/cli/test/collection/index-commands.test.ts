@@ -87,3 +87,26 @@ test('the commands create, list, read and check the other kinds of index', async
   expect(await run('index create x --on rank --where gone', 64)).toContain('--where expects path=value');
   expect(await run('index create flat --on tags', 65)).toContain("index 'flat' cannot hold an array");
 });
+
+test('an index takes a part of the key as key:0', async () => {
+  const transactions = await openMemoryTransactions();
+  onTestFinished(() => transactions.close());
+  const bench = new CommandBench();
+  bench.cluster.transactionClient = transactions.client;
+  const run = async (line: string, code = 0): Promise<string> => {
+    bench.clear();
+    bench.terminal.isOutputTty = line.startsWith('index get');
+    expect(await bench.run(...line.split(' ')), bench.terminal.errors).toBe(code);
+    return bench.terminal.output + bench.terminal.errors;
+  };
+  const users = transactions.client.collection('users', { keys: 'tuple' });
+  for (const tenant of ['acme', 'zeta']) await users.put([tenant, 1], { email: 'ada' });
+  expect(await run('index create email --on key:0,email --unique --in users')).toBe('index email of users is ready\n');
+  expect(await users.indexes()).toMatchObject([{ fields: [{ keyPart: 0 }, { path: 'email' }] }]);
+  expect(await run('index list --in users')).toContain('key:0, email');
+  expect(await run('index get email zeta ada --keys-only --in users')).toMatch(/^\["zeta", ?1\]\n$/);
+  await run('put ["acme",2] {"email":"ada"} --in users', 73);
+  expect(await run('index check --in users')).toBe('index email of users is whole: 2 of 2 keys indexed\n');
+  await run('put ada {} --in texts');
+  expect(await run('index create first --on key:0 --in texts', 65)).toContain('tuple');
+});
