@@ -21,6 +21,8 @@ export interface ByteRange {
   /** For rows of an index: the caller will get their entries next, and the collection's catalog. */
   readonly withEntries?: boolean | undefined;
   readonly withCatalog?: boolean | undefined;
+  /** For `SnapshotReader.forScan`: other keys that the caller will read, unless `isProbeEmpty` tells that there are none. */
+  readonly probe?: { readonly start: Uint8Array; readonly end: Uint8Array } | undefined;
   /** A key counts as present, without a value, if its lock is in the way for this long or cannot be asked about. */
   readonly maxLockWaitMs?: number | undefined;
 }

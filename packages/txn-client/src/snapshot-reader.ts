@@ -55,6 +55,8 @@ export interface OwnLocks {
 export class SnapshotReader {
   /** Whether the program has ended the snapshot, whose versions are then no longer held. */
   isEnded = false;
+  /** Whether the leader that began the snapshot has found no key in the `probe` of its first scan. */
+  isProbeEmpty = false;
   readonly memory: ReadMemory = new ReadMemory();
   readonly #deps: ClientDependencies;
   readonly #reads: TurnReads;
@@ -92,6 +94,10 @@ export class SnapshotReader {
       if (answer.response.version !== undefined) {
         const reader = new SnapshotReader(answer.response.version, deps);
         reader.#keepFirstPage(page, answer, time);
+        reader.isProbeEmpty =
+          range.probe !== undefined &&
+          answer.response.isProbeEmpty === true &&
+          holdsRange(answer.region, clusterKeyOf(range.probe.start), clusterKeyOf(range.probe.end));
         return reader;
       }
     }
@@ -289,10 +295,8 @@ export class SnapshotReader {
     const { region, response } = this.#firstPage.answer;
     const { isCut, pairs, resumeKey } = response;
     if (!asksFor(page, range, limit) || pairs.some(({ error }) => error !== undefined)) return undefined;
-    const holdsRange =
-      compareKeys(region.startKey, page.start) <= 0 &&
-      (region.endKey.length === 0 || compareKeys(page.end, region.endKey) <= 0);
-    if (pairs.length < limit && (isCut || resumeKey.length > 0 || !holdsRange)) return undefined;
+    if (pairs.length < limit && (isCut || resumeKey.length > 0 || !holdsRange(region, page.start, page.end)))
+      return undefined;
     noteExamined(this.#firstPage.answer);
     this.#firstPage = undefined;
     return pairs;
@@ -386,6 +390,10 @@ export class SnapshotReader {
       keysOnly: range.keysOnly === true,
       withEntries,
       withCatalog,
+      probe:
+        range.probe && version === leaderTimestamp
+          ? { startKey: range.probe.start, endKey: range.probe.end }
+          : undefined,
       isOfPast,
       pastLeadMs,
       waitMs,
@@ -446,6 +454,11 @@ function firstPageOf(range: ByteRange, firstPairs: number, { config }: ClientDep
     limit: Math.min(firstPairs, config.scanPagePairs),
     passed: new Set(),
   };
+}
+
+/** Whether a region has all keys of the cluster from `start` to `end`. */
+function holdsRange({ endKey, startKey }: ScanAnswer['region'], start: Uint8Array, end: Uint8Array): boolean {
+  return compareKeys(startKey, start) <= 0 && (endKey.length === 0 || compareKeys(end, endKey) <= 0);
 }
 
 /** Whether a first page may be read before its scan begins. */

@@ -303,7 +303,7 @@ export class CollectionShape<Value, Key> {
     if (comparisons.some((name) => kindOf(range[name]) === 'number')) {
       const stretchOf = (type: 'number' | 'bigint') =>
         limitsAs(type, range).reduce<Span>((span, limit) => compared(span, limit, places), whole);
-      within = joined(stretchOf('number'), stretchOf('bigint'), spanOfKind(whole.start, 'number'));
+      within = joined(stretchOf('number'), stretchOf('bigint'));
     }
     const keyOf = (name: string, bound: Bound<Key>): Uint8Array => {
       const key = this.storedBound(bound, name);

@@ -27,7 +27,6 @@ import {
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions } from '../call-options.ts';
 import type { StoredRange } from './collection-shape.ts';
-import { isWithin } from './part-bounds.ts';
 import { type GappedRange, stretchesOf } from './stretches.ts';
 import { freshReader, withinTime } from './timed-call.ts';
 
@@ -41,24 +40,20 @@ export async function* scanEntries<Item>(
 ): AsyncGenerator<Item> {
   const firstPairs = Number.isFinite(options.limit) ? options.limit : 128;
   const stretches = stretchesOf(range);
-  // One request serves both stretches, unless it meets a key in the gap.
-  let crossed = stretches.length === 2 && range.gap?.hasOnlyBigints === true ? range.gap : undefined;
-  const parts: [ByteRange, ...ByteRange[]] = crossed === undefined ? stretches : [range];
+  // Most collections have no bigints in their keys, which the answer for the numbers then tells.
+  const [numbers, bigints] = (range.isReverse ? stretches.toReversed() : stretches) as [ByteRange, StoredRange?];
+  const first = bigints === undefined ? numbers : { ...numbers, probe: bigints };
   const reader =
-    given ?? (await withinTime(deps, options, (time) => SnapshotReader.forScan(parts[0], firstPairs, deps, time)));
+    given ?? (await withinTime(deps, options, (time) => SnapshotReader.forScan(first, firstPairs, deps, time)));
+  const parts = given === undefined && reader.isProbeEmpty ? [numbers] : stretches;
   const noteUse = deps.followUse(reader);
   const timeOfPage = () => new CallTime(deps, options);
   let left = options.limit;
   if (left === 0) return;
   try {
-    nextPart: for (const part of parts)
+    for (const part of parts)
       for await (const page of reader.scan(part, timeOfPage, firstPairs)) {
         for (const pair of page) {
-          if (crossed !== undefined && isWithin(crossed, pair.key)) {
-            crossed = undefined;
-            parts.push(...stretches.slice(1));
-            continue nextPart;
-          }
           noteUse();
           if (options.signal?.aborted === true) timeOfPage().throwIfCancelled();
           yield itemOf(pair);

@@ -6,15 +6,9 @@ import type { ByteRange } from '@flotilla/txn-client';
 import type { Comparisons } from './key-range.ts';
 import { comparisons, isEmptySpan, overlapOf, type Span } from './part-bounds.ts';
 
-/** The keys between the two stretches of a range. */
-export interface Gap extends Span {
-  /** Whether only bigints can lie here. Most collections have none, so a scan may read across. */
-  readonly hasOnlyBigints: boolean;
-}
-
 /** A range that may lack the keys of a gap. Only `stretchesOf` gives ranges that a reader or a leader can take. */
 export interface GappedRange extends ByteRange {
-  readonly gap?: Gap | undefined;
+  readonly gap?: Span | undefined;
 }
 
 /** The greatest bigint of a tuple. */
@@ -38,19 +32,18 @@ function nearestBigint(limit: number | bigint): bigint {
   return Number.isFinite(limit) ? BigInt(Math.trunc(limit)) : BigInt(Math.sign(limit)) * maxBigint;
 }
 
-/** The keys of both stretches. `allNumbers` are the keys in which the part is any number. */
-export function joined(numbers: Span, bigints: Span, allNumbers: Span): Span & Pick<GappedRange, 'gap'> {
+/** The keys of both stretches. */
+export function joined(numbers: Span, bigints: Span): Span & Pick<GappedRange, 'gap'> {
   if (isEmptySpan(bigints)) return numbers;
   if (isEmptySpan(numbers)) return bigints;
   assert(compareKeys(numbers.end, bigints.start) <= 0, 'the numbers of tuple keys lie before the bigints');
-  const hasOnlyBigints = compareKeys(numbers.end, allNumbers.end) >= 0;
-  return { start: numbers.start, end: bigints.end, gap: { start: numbers.end, end: bigints.start, hasOnlyBigints } };
+  return { start: numbers.start, end: bigints.end, gap: { start: numbers.end, end: bigints.start } };
 }
 
 /** The one or two ranges without a gap that have the keys of a range, in the order in which they are read. */
 export function stretchesOf<Range extends GappedRange>(range: Range): [Range] | [Range, Range] {
   if (range.gap === undefined) return [range];
-  const { end, gap, isReverse, start } = range as Range & Span & { gap: Gap };
+  const { end, gap, isReverse, start } = range as Range & Span & { gap: Span };
   const [low, high] = [
     { start, end: gap.start },
     { start: gap.end, end },

@@ -208,6 +208,7 @@ export const scanFields: Fields<kvrpcpb.ScanRequest> = {
   ...{ reverse: flag, mayStop: flag, keysOnly: flag },
   withEntries: followsRows,
   withCatalog: followsRows,
+  probe: readRange,
   waitMs: boundedByHandler,
 };
 

@@ -173,6 +173,25 @@ describe.each(['best', 'worst'] as const)('in the %s placement', (placement) => 
     expect(roundTrips / calls).toBeCloseTo(wanted[placement], 1);
   });
 
+  test('a number as a limit of tuple keys costs no round trip, and finds a bigint once there is one', async () => {
+    const { cluster, db } = scene;
+    const log = db.collection('log', { keys: 'tuple' });
+    await cluster.run(log.batch([1, 2, 30].map((at) => ({ type: 'put', key: ['ada', at], value: at }))));
+    const keys = (range: object) => Array.fromAsync(log.keys({ equals: 'ada', ...range }));
+    const usual = await cluster.roundTripsOf(() => keys({}));
+    for (const range of [{ lt: 10 }, { gt: 1 }, { gt: 1, lt: 10, reverse: true }])
+      expect(await cluster.roundTripsOf(() => keys(range))).toBeCloseTo(usual, 1);
+    const counted = await cluster.roundTripsOf(() => log.count({ equals: 'ada' }));
+    expect(await cluster.roundTripsOf(() => log.count({ equals: 'ada', lt: 10 }))).toBeCloseTo(counted, 1);
+    await cluster.run(log.put(['ada', 5n], 5));
+    const parts = async (reverse: boolean) => (await cluster.run(keys({ gt: 1, lt: 10, reverse }))).map(([, at]) => at);
+    expect([await parts(false), await parts(true)]).toEqual([
+      [2, 5n],
+      [5n, 2],
+    ]);
+    await cluster.run(log.delete(['ada', 5n]));
+  });
+
   const toHandler = { best: 5, worst: 7 }[placement];
 
   test(`a job reaches an idle worker's handler after ${toHandler} round trips, and a busy one's later`, async () => {
