@@ -69,9 +69,10 @@ export class RegionColumns {
     else this.budget.noteResized(chunk);
   }
 
-  beginLoad({ from, to }: NameRange): ChunkLoad {
+  /** The range may reach beyond the region, and the latches are those of the whole store. */
+  beginLoad({ from, to }: NameRange, isInRegion: (name: string) => boolean): ChunkLoad {
     // A write that was proposed earlier holds its latches until every later snapshot shows it.
-    const underWay = this.#latches.names().filter((name) => from <= name && name < to);
+    const underWay = this.#latches.names().filter((name) => from <= name && name < to && isInRegion(name));
     const load = { from, to, changed: new Set(underWay) };
     if (!this.#isClosed) this.#loads.add(load);
     return {

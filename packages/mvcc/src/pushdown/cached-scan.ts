@@ -209,7 +209,8 @@ class CachedScan {
     const hasRoom = replaced.length > 0 || columns.budget.hasRoomFor(this.#owner);
     if (!isAdvised || !hasRoom || this.#loadedRows >= limits.keysPerScan) return false;
     const sources = this.#query.sourcesBeside(replaced);
-    const load = columns.beginLoad(gap);
+    const scope = this.#scan.steps.scopeOf(this.#view());
+    const load = columns.beginLoad(gap, (name) => scope.holdsKey(keyOfName(name)));
     try {
       const part = { ...request, startKey, endKey, keysOnly: true, limit: loadLimit };
       const scan = { ...this.#scan, view: this.#view(), request: part, expired: this.#expired };
