@@ -1,5 +1,5 @@
 import { hasCode, isBuiltInError } from '@flotilla/runtime';
-import { contentOfText } from '@flotilla/transaction';
+import { contentOfText, encodeStructured } from '@flotilla/transaction';
 import type { KeyAccess } from '../cluster-connection.ts';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { hasExtendedJson, withoutExtendedJson } from '../load/extended-json.ts';
@@ -25,6 +25,8 @@ export async function* fittedRecords(
         if (hasExtendedJson(json)) {
           const kind = await texts.documentKind();
           content = { ...content, value: contentOfText(withoutExtendedJson(json, kind), kind) };
+        } else if (content.hasManyDigits === true && (await texts.documentKind()) === 'structured') {
+          content = { ...content, value: withBigints(content.value) };
         }
         if (content.isForeign === true) await texts.refusePlainText(content.value);
         content = withinLimits({ ...content, ...(await texts.record(content)) }, keys.limits);
@@ -36,4 +38,17 @@ export async function* fittedRecords(
     }
     yield { ...record, content };
   }
+}
+
+/** A program would read an integer of JSON beyond 2^53 rounded, so a document that has one becomes a structured value. */
+function withBigints(json: Uint8Array): Uint8Array {
+  let hasBigint = false;
+  const revive = (_name: string, value: unknown, context?: { source?: string }): unknown => {
+    const digits = context?.source ?? '';
+    if (Number.isSafeInteger(value) || !/^-?\d+$/.test(digits)) return value;
+    hasBigint = true;
+    return BigInt(digits);
+  };
+  const document: unknown = JSON.parse(Buffer.from(json).toString(), revive);
+  return hasBigint ? encodeStructured(document) : json;
 }

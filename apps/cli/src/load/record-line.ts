@@ -46,6 +46,8 @@ export type RecordLine =
       readonly isForeign?: boolean;
       /** Whether the value is a document of MongoDB, whose marks the collection's kind of values has to replace. */
       readonly isExtendedJson?: boolean;
+      /** The value is a document with so many digits in a row that it may hold an integer beyond 2^53. */
+      readonly hasManyDigits?: boolean;
     })
   | { readonly type: 'blank' }
   | { readonly type: 'malformed'; readonly reason: string };
@@ -145,8 +147,11 @@ export function documentRecord(members: Members, keyName: string, field = member
     return malformed(`the key ${name} must be a string or a whole number, got ${field.slice(0, 40)}`);
   const expiry = members.get(documentExpiryField);
   const own = expiry === undefined ? members : new Map([...members].filter(([name]) => name !== documentExpiryField));
-  const record = expiring(fromTexts(key, objectText(own), 'utf8'), JSON.parse(expiry ?? 'null'), documentExpiryField);
-  return isExtendedJson && record.type === 'record' ? { ...record, isExtendedJson } : record;
+  const json = objectText(own);
+  const record = expiring(fromTexts(key, json, 'utf8'), JSON.parse(expiry ?? 'null'), documentExpiryField);
+  if (record.type !== 'record') return record;
+  const hasManyDigits = /\d{16}/.test(json);
+  return isExtendedJson || hasManyDigits ? { ...record, isExtendedJson, hasManyDigits } : record;
 }
 
 function fromFields(fields: Readonly<Record<string, unknown>>, shape: RecordShape, source: string): RecordLine {

@@ -56,6 +56,22 @@ describe("psql's \\copy", () => {
   });
 });
 
+test.each([
+  ['a.csv', 'id,long,short,text\n1,-9007199254740993,9007199254740991,x9007199254740993\n', 'id'],
+  ['a.ndjson', '{"id":"1","long":-9007199254740993,"short":9007199254740991,"text":"x9007199254740993"}\n', 'id'],
+  ['a.json', '{"_id":"1","long":-9007199254740993,"short":9007199254740991,"text":"x9007199254740993"}\n', '_id'],
+])(
+  'a long integer without a mark is a bigint among structured values, and else keeps its digits: %s',
+  async (name, file, key) => {
+    const flags = ['--key', key, ...(name === 'a.csv' ? ['--types', 'long:number,short:number'] : [])];
+    expect(await loaded(name, file, ...flags, '--values', 'structured')).toEqual({
+      1: { [key]: '1', long: -9007199254740993n, short: 9007199254740991, text: 'x9007199254740993' },
+    });
+    await loaded(name, file, ...flags);
+    expect(await exported('out.ndjson', key)).toContain('"long":-9007199254740993,');
+  },
+);
+
 describe('mongoexport', () => {
   const id = '65000000000000000000abcd';
   const common = `"_id":{"$oid":"${id}"},"fee":{"$numberDecimal":"1.50"},"u":{"$binary":{"base64":"${'A'.repeat(22)}==","subType":"04"}}`;
