@@ -1,4 +1,4 @@
-import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
+import type { StoreChannels } from '@flotilla/client';
 import { flotillapb, kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import {
@@ -20,8 +20,6 @@ const keyOf = (collection: string, key: string) => Buffer.concat([collectionPref
 interface Detours {
   /** The time that the way to a store adds. */
   readonly delayMs?: (storeId: number) => number;
-  /** Takes the place of a store's answer to a nearby read. */
-  readonly outcome?: () => AttemptOutcome<never>;
 }
 
 async function start(options: TestClusterOptions = {}) {
@@ -32,14 +30,13 @@ async function start(options: TestClusterOptions = {}) {
   });
   onTestFinished(() => cluster.close());
   /** A client that notes who has answered its nearby reads, and its other requests. */
-  const connect = (name: string, { delayMs, outcome }: Detours = {}, plan: TransactionClientPlan = {}) => {
+  const connect = (name: string, { delayMs }: Detours = {}, plan: TransactionClientPlan = {}) => {
     const answers: { readonly storeId: number; readonly hasWaited: boolean }[] = [];
     const others: string[] = [];
     const through = (inner: StoreChannels): StoreChannels => ({
       async attempt(storeId, method, request, signal, timeoutMs) {
         const isNearby = method.path === kvReadNearby.path;
         if (!isNearby) others.push(method.path);
-        else if (outcome !== undefined) return outcome();
         if (delayMs !== undefined) await cluster.clock.timers.sleep(delayMs(storeId));
         const ended = await inner.attempt(storeId, method, request, signal, timeoutMs);
         const response =
