@@ -1,12 +1,13 @@
 import {
+  boundOfTexts,
   fieldOfText,
-  fieldsOfTexts,
   type IndexCheck,
   type IndexInfo,
   type IndexProgress,
   indexAsJson,
   indexText,
   keyKindOf,
+  sampleOf,
   shownEntryKey,
   type TransactionClient,
 } from '@flotilla/transaction';
@@ -177,10 +178,12 @@ function printEntries(context: CommandContext, args: LookupArguments): Promise<n
   const { limit, reverse } = args;
   return withClient(context, async (client, limits) => {
     const collection = byteCollection(client, args.in);
-    const index = async () => (await collection.indexes(limits)).find(({ name }) => name === args.name);
-    const prefix = await fieldsOfTexts(args.fields, index);
-    const start = args.start && (await fieldsOfTexts(args.start, index));
-    const end = args.end && (await fieldsOfTexts(args.end, index));
+    const index = (await collection.indexes(limits)).find(({ name }) => name === args.name);
+    const sample = await sampleOf(collection.by(args.name), limits);
+    const fieldsOf = (texts: readonly string[]) => boundOfTexts(texts, index, sample, { keepsSpelling: true });
+    const prefix = await fieldsOf(args.fields);
+    const start = args.start && (await fieldsOf(args.start));
+    const end = args.end && (await fieldsOf(args.end));
     const range = { ...(prefix.length > 0 && { prefix }), start, end, limit, reverse, ...whereOf(args) };
     const entries = collection.by(args.name).scan(range, limits);
     return printPages(context, args, pairPages(entries));

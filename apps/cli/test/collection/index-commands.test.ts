@@ -110,3 +110,27 @@ test('an index takes a part of the key as key:0', async () => {
   await run('put ada {} --in texts');
   expect(await run('index create first --on key:0 --in texts', 65)).toContain('tuple');
 });
+
+test('a typed time finds the same entries by an index as by a condition', async () => {
+  const transactions = await openMemoryTransactions();
+  onTestFinished(() => transactions.close());
+  const bench = new CommandBench();
+  bench.cluster.transactionClient = transactions.client;
+  const keys = async (line: string): Promise<string[]> => {
+    bench.clear();
+    expect(await bench.run(...line.split(' '), '--keys-only', '--in', 'events'), bench.terminal.errors).toBe(0);
+    return bench.terminal.output.split('\n').slice(0, -1).sort();
+  };
+  const events = transactions.client.collection('events', { values: 'structured' });
+  const times = { a: '2027-01-31T23:30:00Z', b: '2027-01-31T23:30:00.5Z', c: '2027-01-31T23:30:01.123456Z' };
+  for (const [key, text] of Object.entries(times)) await events.put(key, { text, at: Temporal.Instant.from(text) });
+  for (const on of ['text', 'at']) {
+    await events.createIndex(on, { on });
+    for (const [key, time] of Object.entries(times)) {
+      expect(await keys(`scan --by ${on} --equals ${time}`)).toEqual([key]);
+      expect(await keys(`index scan ${on} ${time}`)).toEqual([key]);
+      expect(await keys(`scan --by ${on} --lte ${time}`)).toEqual(await keys(`scan --where ${on}<=${time}`));
+    }
+  }
+  expect(await keys(`index scan at --start ${times.b}`)).toEqual(['b', 'c']);
+});

@@ -15,11 +15,17 @@ const temporalNamesByKind = new Map<unknown, KeptTemporalName>([
   ['plainTime', 'PlainTime'],
 ]);
 
-/** As `fieldsOfTexts`, with times and whole numbers as the index's entries have them. @throws {TransactionError} with code `invalidArgument`. */
+/**
+ * As `fieldsOfTexts`, with times and whole numbers as the index's entries have them. With `keepsSpelling`, a time among texts stays as it
+ * is typed.
+ *
+ * @throws {TransactionError} with code `invalidArgument`.
+ */
 export async function boundOfTexts(
   texts: readonly string[],
   index: IndexInfo | undefined,
   { entries }: CollectionSample,
+  { keepsSpelling = false } = {},
 ): Promise<(IndexPart | null)[]> {
   const values = entries.map(({ value }) => decodedContent(value));
   const fields = await fieldsOfTexts(texts, async () => index);
@@ -35,8 +41,11 @@ export async function boundOfTexts(
     }
     if (!looksLikeTime(text)) return field;
     if (stored.every((one) => kindOf(one) === 'instant')) return dateOfText(text);
-    if (!stored.every(isUtcText)) return field;
+    if (keepsSpelling || !stored.every(isUtcText)) return field;
     const date = dateOfText(text);
+    // A Date drops the digits beyond milliseconds, and texts of several lengths show no spelling to follow.
+    if (/\.\d{4}/.test(text)) return field;
+    if (/T.*Z$/.test(text) && stored.some((one) => one.length !== stored[0]?.length)) return field;
     return exactSpellingsOf(date).find((one) => one.length === stored[0]?.length) ?? date.toISOString();
   });
 }
