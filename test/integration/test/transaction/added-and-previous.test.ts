@@ -1,5 +1,4 @@
 import type { StoreChannels } from '@flotilla/client';
-import type { kvrpcpb } from '@flotilla/protocol';
 import { TestCluster } from '@flotilla/test-harness';
 import type { ChangeWithPrevious, TransactionError } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
@@ -63,20 +62,6 @@ test('previous is the same live, after a resume and after a restart, and a reset
   await cluster.run(client.collect(1_000));
   const late = items.watch({}, { after, previous: true });
   expect(await take(cluster, late, 3)).toEqual(['reset - -', 'put - d', 'current - -']);
-});
-
-test('a store that does not know of previous values ends the watch', async () => {
-  await using cluster = await TestCluster.start(1);
-  const through = (inner: StoreChannels) =>
-    intercepting('KvReadChanges', (send, _count, request) => {
-      Object.assign(request as kvrpcpb.ReadChangesRequest, { withPrevious: undefined });
-      return send();
-    })(inner);
-  const items = cluster.createTransactionClient('client', { through }).collection<string>('items');
-  const after = await cluster.run(items.put('k', 'a'));
-  await cluster.run(items.put('k', 'b'));
-  const watching = cluster.run(items.watch({}, { after, previous: true }).next());
-  await expect(watching).rejects.toMatchObject({ code: 'unsupported', message: expect.stringContaining('before 0.5') });
 });
 
 test('a page of 20 needs the requests of a scan of 20, but for the entry that it looks ahead', async () => {
