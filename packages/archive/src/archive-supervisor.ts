@@ -207,8 +207,7 @@ export class ArchiveSupervisor {
     const { allowsOutage = false, isUnattended = false, takeOver } = request;
     const isFresh = isUnattended && !allowsOutage;
     const acquiring = { isFresh, isUnused: isFresh, takeOver };
-    // A program of release 0.5 tells only that it allows an outage.
-    const beginsAnew = isUnattended || allowsOutage ? 'never' : 'atFirst';
+    const beginsAnew = isUnattended ? 'never' : 'atFirst';
     const isOrdered = ledger.record.order?.clusterId === ledger.clusterId;
     try {
       await this.#endWriter();

@@ -135,7 +135,7 @@ export class OpenBackupSnapshot implements BackupSnapshot {
       const damage = damageError('backup', outcome.cause);
       if (damage !== undefined) throw damage;
       failedMs ??= runtime.clock.monotonicMs();
-      const mayRepeat = outcome.type === 'notSent' || (outcome.type === 'broken' && part.repeatsPages === true);
+      const mayRepeat = outcome.type === 'notSent' || outcome.type === 'broken';
       if (!mayRepeat || runtime.clock.monotonicMs() - failedMs >= storePatienceMs) throw this.#loss(part, outcome);
       return undefined;
     });

@@ -40,10 +40,7 @@ test('a connection to a member that stays silent outlasts its deliveries, and is
   });
 });
 
-test.each([
-  ['this version', true, ['whole', 'whole', 'whole']],
-  ['an earlier version', false, ['stream', 'stream', 'stream']],
-])('each delivery reaches a member of %s once, by the cheapest call that it has', async (_, hasWhole, expected) => {
+test('each small delivery reaches a member once, as a single call', async () => {
   const runtime = createSystemRuntime({ logger: silentLogger });
   const context = { logger: silentLogger, maxRequestBytes: 1_024, nowMs: () => 0, observe() {} };
   const { deliver, deliverWhole } = flotillapb.Members;
@@ -56,7 +53,7 @@ test.each([
     ways.push('whole');
     return {};
   });
-  const service = { methods: hasWhole ? [inPieces, whole] : [inPieces] };
+  const service = { methods: [inPieces, whole] };
   const config = defaultServerConfig;
   const server = await startGrpcServer({ services: [service], listen: '127.0.0.1:0', config, runtime });
   onTestFinished(async () => void (await server.close()));
@@ -64,7 +61,7 @@ test.each([
   onTestFinished(() => network.close());
   const send = () => network.send(`127.0.0.1:${server.address.port}`, 7, []);
   expect([await send(), await send(), await send()]).toEqual([true, true, true]);
-  expect(ways).toEqual(expected);
+  expect(ways).toEqual(['whole', 'whole', 'whole']);
   await server.close();
   expect(await send()).toBe(false);
 });

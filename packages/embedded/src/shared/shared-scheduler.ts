@@ -1,5 +1,4 @@
 import { ClosedError } from '@flotilla/client';
-import type { LeadHistory } from '@flotilla/protocol';
 import { untilAborted } from '@flotilla/runtime';
 import { type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import { Subject } from 'rxjs';
@@ -31,12 +30,7 @@ export function schedulerOf(directory: SharedDirectory): SchedulerClient {
     allocateTimestamps: forwarded('allocateTimestamps'),
     getGcSafePoint: forwarded('getGcSafePoint'),
     updateGcSafePoint: forwarded('updateGcSafePoint'),
-    getLeadHistory: (signal) =>
-      forwarded<LeadHistory>('getLeadHistory')(signal).catch((error: Error) => {
-        // A holder of an earlier release knows no leads, and has no code for this refusal.
-        if (error.message.endsWith('getLeadHistory: not offered here')) return [];
-        throw error;
-      }),
+    getLeadHistory: forwarded('getLeadHistory'),
     getVersionLifetime: forwarded('getVersionLifetime'),
     changeVersionLifetime: forwarded('changeVersionLifetime'),
     getStore: forwarded('getStore'),

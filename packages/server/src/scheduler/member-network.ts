@@ -1,6 +1,6 @@
 import { flotillapb } from '@flotilla/protocol';
 import { type Message, toWireMessage } from '@flotilla/raft';
-import { type CallFailure, Connection, type ConnectionOptions, grpcStatus } from '@flotilla/rpc';
+import { type CallFailure, Connection, type ConnectionOptions } from '@flotilla/rpc';
 import { createSystemTimers, type Runtime } from '@flotilla/runtime';
 import type { MemberNetwork } from '@flotilla/scheduler';
 
@@ -18,10 +18,7 @@ const connectionSettings = {
   keepaliveTimeoutMs: timeoutMs,
 };
 
-/**
- * Carries messages between members of a scheduler: a small delivery as a single call, and a large one as a stream of pieces. Every version
- * takes the stream.
- */
+/** Carries messages between members of a scheduler: a small delivery as a single call, and a large one as a stream of pieces. */
 export class GrpcMemberNetwork implements MemberNetwork {
   readonly #runtime: ConnectionOptions['runtime'];
   readonly #connections = new Map<string, Connection>();
@@ -53,9 +50,7 @@ export class GrpcMemberNetwork implements MemberNetwork {
 async function deliver(connection: Connection, data: Uint8Array): Promise<CallFailure | undefined> {
   if (data.length > pieceBytes) return deliverInPieces(connection, data);
   const outcome = await connection.call(flotillapb.Members.deliverWhole, { data }, { timeoutMs });
-  if (outcome.type === 'answered') return undefined;
-  const isUnknown = outcome.type === 'refused' && outcome.cause.code === grpcStatus.UNIMPLEMENTED;
-  return isUnknown ? deliverInPieces(connection, data) : outcome;
+  return outcome.type === 'answered' ? undefined : outcome;
 }
 
 function deliverInPieces(connection: Connection, data: Uint8Array): Promise<CallFailure | undefined> {

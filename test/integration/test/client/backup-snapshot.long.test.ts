@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 /** In the order in which each round writes them; regions end between them. */
 const keys = ['t', 'c', 'p', 'a', 'x'] as const;
 
-const { holdWrites, readCut } = flotillapb.Backups;
+const { readCut } = flotillapb.Backups;
 const broken = { type: 'broken', cause: new Error('the connection was lost') } as const;
 
 type Outcome = Awaited<ReturnType<StoreChannels['attempt']>>;
@@ -128,17 +128,6 @@ describe('the reader of a snapshot', () => {
 
   it('gives up a store that stays silent', async () => {
     const reading = readWithPause(0, async (method, _, send) => (method === readCut ? broken : send()));
-    await expect(reading).rejects.toThrow('was lost together with its snapshot');
-  });
-
-  it('does not ask a store of an earlier release again, which would leave a page out', async () => {
-    let reads = 0;
-    const reading = readWithPause(0, async (method, _, send) => {
-      const outcome = await send();
-      if (method === readCut) return ++reads === 1 ? broken : outcome;
-      if (method !== holdWrites || outcome.type !== 'answered') return outcome;
-      return { ...outcome, response: { ...(outcome.response as object), repeatsPages: false } };
-    });
     await expect(reading).rejects.toThrow('was lost together with its snapshot');
   });
 
