@@ -61,7 +61,7 @@ test('an address outside the cluster is not connected to', async () => {
 test("a target that is no Flotilla port gets none of the caller's bytes", async () => {
   const { address, heard } = await startStranger();
   const { connected } = dial(address, await startPort(new Set([address])), runtime);
-  await expect(connected).rejects.toThrow(`${address} was not relayed: a node on the way is of an earlier version`);
+  await expect(connected).rejects.toThrow(`${address} was not relayed: a server on the way knows no relaying`);
   expect(heard).toEqual(['FLOTILLA-RELAYED/1\n']);
 });
 
@@ -72,7 +72,7 @@ test('a relayed connection is not relayed again', async () => {
   expect(await socket.toArray().catch(() => [])).toEqual([]);
 });
 
-test('a node that knows nothing of relaying is named as such', async () => {
+test('a server that knows nothing of relaying is named as such', async () => {
   const { connected } = dial('127.0.0.1:1', (await startStranger()).address, runtime);
-  await expect(connected).rejects.toThrow('a node on the way is of an earlier version');
+  await expect(connected).rejects.toThrow('a server on the way knows no relaying');
 });

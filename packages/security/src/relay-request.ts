@@ -50,7 +50,7 @@ export function readOpening(socket: Socket, opening: Uint8Array, count: number):
       bytes = Buffer.concat([bytes, (socket.read(socket.readableLength) as Buffer | null) ?? Buffer.alloc(0)]);
       const head = bytes.subarray(0, opening.length);
       const lines = bytes.subarray(opening.length).toString().split('\n');
-      if (!head.equals(opening.subarray(0, head.length))) end(new Error('a node on the way is of an earlier version'));
+      if (!head.equals(opening.subarray(0, head.length))) end(new Error('a server on the way knows no relaying'));
       else if (bytes.length > maxLinesBytes) end(new Error('what was sent is too long'));
       else if (head.length === opening.length && lines.length > count) end(lines.slice(0, count));
     };
