@@ -178,7 +178,7 @@ function transferOf({ peer, region, term }: flotillapb.RegionStatus, heir: metap
   });
 }
 
-/** A node of release 0.5.0 refuses the call, and so is no heir. The connection lasts for one call, since probes are rare. */
+/** A node that does not answer is no heir. The connection lasts for one call, since probes are rare. */
 function askOver(reach: ClusterReach): AskToProbe {
   return async (storeId, request, signal) => {
     const channels = reach.channels ?? createStoreChannels({ ...reach, config: resolveRawClientConfig({}) });

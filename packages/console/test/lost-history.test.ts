@@ -49,7 +49,7 @@ test('draws the past of a store that was removed', async () => {
   expect((await writesWith(copy, metapb.StoreState.Tombstone)).slice(0, 2)).toEqual([11, 11]);
 });
 
-test('draws a gap up to the loss where there is no copy, as with a store of an earlier version', async () => {
+test('draws a gap up to the loss where there is no copy', async () => {
   expect(await writesWith({ traffic: own })).toEqual([null, null, null, null, 1, 1, 1]);
 });
 

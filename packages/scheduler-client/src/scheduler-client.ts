@@ -73,7 +73,7 @@ export interface SchedulerClient {
   getAllStores(signal?: AbortSignal): Promise<readonly metapb.Store[]>;
   /**
    * Makes a change to the member list of etcd's protocol, if the request has one, and returns the list. Optional, since only etcd's server
-   * needs it. A scheduler of an earlier version makes the call fail with `unknown`.
+   * needs it.
    */
   roster?(request: RosterFields, signal?: AbortSignal): Promise<schedulerpb.RosterResponse>;
   /** The region whose range holds `key`. */

@@ -24,7 +24,7 @@ class Nodes {
   readonly #nodes = new Map<number, Node>();
   #isClosed = false;
 
-  /** The nodes in `earlier` never volunteer, like those of an earlier version. */
+  /** The nodes in `earlier` never volunteer. */
   static async found(count: number, maxReplicas: number, earlier: readonly number[] = []): Promise<Nodes> {
     const nodes = new Nodes();
     for (let id = 1; id <= count; id += 1) {

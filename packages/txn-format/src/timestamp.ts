@@ -3,10 +3,7 @@ import { msBetween } from '@flotilla/protocol';
 /** The largest timestamp: for a reader the latest state, for an age later than everything. */
 export const maxTimestamp: bigint = 2n ** 64n - 1n;
 
-/**
- * Stands in a request for a timestamp that the region's leader is to fetch from the scheduler, once the request has arrived. A store of
- * release 0.4 refuses such a request as invalid, and so never acts on it without the fields that it does not know.
- */
+/** Stands in a request for a timestamp that the region's leader is to fetch from the scheduler, once the request has arrived. */
 export const leaderTimestamp: bigint = maxTimestamp - 1n;
 
 /** The later of two timestamps. */

@@ -16,7 +16,7 @@ export async function collectionAccess(
   const client = await connection.transactions();
   const collection = byteCollection(client, name);
   const limits = { signal: interrupt, timeoutMs };
-  // A cluster with older nodes refuses even this read of no keys, which spares `load` a minute of retries.
+  // Even this read of no keys needs a timestamp, so a cluster that gives none fails here, before `load` begins its retries.
   await collection.getMany([], limits);
   return {
     clusterId: connection.clusterId,

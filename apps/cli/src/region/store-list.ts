@@ -44,7 +44,7 @@ function renderStores(stores: readonly flotillapb.StoreInfo[], terminal: Termina
       { text: stateText(store, liveness), style: isUp ? 'green' : 'red' },
       stats === undefined ? 'never' : `${grouped(Math.round(silentMs / 1000))} s ago`,
       grouped(info.leaderCount),
-      // A scheduler of an earlier version tells only what the store says.
+      // While the scheduler knows of no region there, the store's own count stands in.
       grouped(info.regionCount || (reportedRegions(info) ?? 0)),
       sizeText(info.regionBytes),
       `${info.leaderScore.toFixed(0)}/${info.regionScore.toFixed(0)}`,

@@ -154,7 +154,7 @@ export class BackupSchedule {
     return bySize >= 4 || byAge >= 2 ? 'overdue' : 'due';
   }
 
-  /** Whether raw keys reach the archive only by full backups, as they do while a node of release 0.6 or earlier is left. */
+  /** Whether the archive has raw keys only in full backups, as in a chain that release 0.6 or earlier has written. */
   get #lacksRawChanges(): boolean {
     const { tip } = this.#parts.log;
     return tip?.hasRawKeys === true && tip.mark.coversRawKeys !== true;

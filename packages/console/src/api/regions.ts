@@ -48,7 +48,7 @@ export interface OperatorView {
   readonly state: 'running' | 'done' | 'timed out' | 'cancelled' | 'replaced';
   /** Why the operator ended unfinished; empty otherwise. */
   readonly reason: string;
-  /** When it began, as Unix time in milliseconds; absent while the scheduler is of an earlier version. */
+  /** When it began, as Unix time in milliseconds; absent if the scheduler does not tell. */
   readonly beganAtMs?: number | undefined;
   /** How long it has taken. */
   readonly ageMs: number;

@@ -11,7 +11,7 @@ export interface RememberedStore {
   /** Its newest sample. */
   readonly latest: flotillapb.TrafficSample | undefined;
   readonly inconsistencies: number;
-  /** `undefined` for a store of an earlier version. */
+  /** `undefined` until the store has answered. */
   readonly damage?: flotillapb.DamageReport | undefined;
   readonly downLinks?: readonly flotillapb.DownLink[] | undefined;
   readonly cpuShortage?: flotillapb.CpuShortage | undefined;
@@ -101,7 +101,7 @@ export class StoreMemory {
     }
     const { cause } = outcome;
     const reason = Error.isError(cause) ? cause.message : String(cause);
-    // A store of an earlier version lives, and has no history to tell.
+    // A store that refuses the request is alive.
     const silence =
       outcome.type === 'refused'
         ? { refusal: undefined, silentSinceMs: undefined }

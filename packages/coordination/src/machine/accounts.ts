@@ -162,7 +162,7 @@ export class Accounts {
     caller: coordinationpb.Caller | undefined,
     { userGet, roleGet, ...other }: coordinationpb.AccountQuery,
   ): void {
-    // The port keeps the last two from users. Nodes of earlier versions ask for a login in the name of whoever logs in.
+    // The port keeps the last two from users.
     if (other.status !== undefined || other.login !== undefined || other.tokenKey !== undefined) return;
     const user = this.#identify(caller);
     const isOwn =

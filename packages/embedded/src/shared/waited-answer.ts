@@ -1,5 +1,5 @@
 // The holder tells a client how long a request has waited for admission by a field in front of the store's answer. No answer has a field
-// with that number, so clients of earlier versions skip it.
+// with that number, so the answer's decoder skips it.
 import { Reader, Writer } from '@flotilla/protocol';
 
 const waitedTag = 2_047 << 3;

@@ -96,7 +96,7 @@ export class RegionReservation {
     return start !== undefined && this.#awaited.has(start);
   }
 
-  /** The answer to a writer of `key`. A client of release 0.6 or earlier takes it for any busy store's, and tries again. */
+  /** The answer to a writer of `key`. */
   refusal(key: Uint8Array): errorpb.Error {
     this.noteInTheWay();
     const claimHolder = `transaction ${this.age} of ${clientText(clientOf(this.context))}, which has had its claim for ${Math.round(this.heldMs)} ms`;

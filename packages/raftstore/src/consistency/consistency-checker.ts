@@ -64,7 +64,7 @@ export class ConsistencyChecker {
     comparison.computed = this.#hash(comparison, isBackground, isLarge);
   }
 
-  /** Takes the hash that the leader has put into the log. Leaders of earlier versions tell theirs in no other way. */
+  /** Takes the hash that the leader has put into the log. It reaches a replica that has missed the leader's offer too. */
   verify(regionId: number, index: number, hash: Uint8Array): void {
     const comparison = this.#newest.get(regionId);
     if (comparison?.index !== index) return;

@@ -1,8 +1,6 @@
 // What a region does when disks are full. A delete has to go through the log like any write, and behind every put that is there already.
 // So followers tell their leader of a full disk, and the leader refuses puts once no quorum has room for them. It says so in its
 // messages, and full followers then take its entries, which the next delete needs to commit.
-//
-// Nodes of earlier versions neither send nor read these flags: they count as having room, and take no entries while they have none.
 import { busyReason, eraftpb, type errorpb, metapb, raft_cmdpb, type raft_serverpb } from '@flotilla/protocol';
 import type { Message } from '@flotilla/raft';
 import type { Replica } from '../peer/replica.ts';

@@ -37,7 +37,7 @@ export function beginComparison(peer: Replica): void {
   }
 }
 
-/** A comparison has ended. A leader puts the hash into the log, which is all that replicas of earlier versions compare theirs with. */
+/** A comparison has ended. A leader puts the hash into the log, where every replica finds it, even one that has missed the offers. */
 export function announceHash(peer: Replica, index: number, hash: Uint8Array): void {
   if (!peer.isLeader) return;
   if (peer.idleness.isAsleep) wake(peer);

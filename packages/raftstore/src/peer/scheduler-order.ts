@@ -40,7 +40,7 @@ function addsMember(peer: Replica, order: schedulerpb.RegionHeartbeatResponse): 
 
 function noteRefusal(peer: Replica, order: schedulerpb.RegionHeartbeatResponse, error: errorpb.Error): void {
   const { operatorId = 0, operatorStep = 0 } = order;
-  // A scheduler of an earlier version names no operator, and would answer each heartbeat with the same order.
+  // The refusal of an order without an operator could end nothing, and each heartbeat would bring the same order.
   if (operatorId === 0 || error.outcomeUnknown !== undefined || !isCurrent(peer, order)) return;
   const isFinal = (error.invalidRequest ?? error.keyNotInRegion ?? error.raftEntryTooLarge) !== undefined;
   const reason = error.invalidRequest?.reason ?? error.serverIsBusy?.reason ?? error.message;

@@ -127,7 +127,7 @@ describe('a verdict', () => {
     expect(store.found).toMatchObject([{ regionId: 1, peerId: 1, index, expected: wrong }]);
   });
 
-  it('never condemns on the word of a leader of an earlier version, but reports it and holds snapshots back', async () => {
+  it('never condemns on the logged hash alone, but reports it and holds snapshots back', async () => {
     const store = createStore();
     const region = regionOf();
     await store.hash(region);

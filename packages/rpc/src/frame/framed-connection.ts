@@ -45,7 +45,7 @@ const maxReasonBytes = 4_096;
 
 /**
  * Connects and waits until the other side accepts. Resolves with `undefined` when something answers there that speaks another protocol, as
- * servers of earlier versions do.
+ * a server of gRPC alone does.
  *
  * @throws when nobody can be reached, the other side refuses, or the signal aborts.
  */

@@ -6,7 +6,7 @@ import { emptyFrame, textFrame } from '../frame/frame.ts';
 /**
  * - `waiting`: the connection, or the answer to a ping, has not come yet.
  * - `answered`: the latest ping was answered.
- * - `foreign`: something has answered that takes no pings, such as a node of an earlier version.
+ * - `foreign`: something has answered that takes no pings, such as another program's server.
  * - `failed`: the connection was refused, or has ended.
  */
 export type ProbeState = 'waiting' | 'answered' | 'foreign' | 'failed';

@@ -1,6 +1,6 @@
 // In which zone and on which host the processes of a cluster run.
 //
-// A node says so with its labels. A node of an earlier release has no labels, and neither has a scheduler that runs on its own. Such a
+// A node says so with its labels. A store's record from an earlier release has none, and neither has a scheduler on its own. Such a
 // process lies where the labelled nodes at the same name or IP address lie. If there are none, that name or IP address is its host.
 import type { StoreLabel } from './store-labels.ts';
 

@@ -2,7 +2,7 @@
 //
 // The scheduler has to survive as many losses as a region does, so it has a member for each replica, spread over the locations as replicas
 // are. The leader does not pick nodes: each node without a member keeps offering to run one, and `isWelcome` decides. So the leader never
-// waits long for a node of an earlier version, which offers only at its start or while there are fewer than three members.
+// waits long for a node that makes no offer.
 //
 // Every change is the same walk. A newcomer joins as a learner, gets the state, and votes; only then does the member that it replaces go.
 // `nextStep` names one step at a time from the present facts alone, so a new leader goes on where the last one stopped.
@@ -117,7 +117,7 @@ function lossesOf(voters: readonly PlannedMember[]): number {
   return voters.filter(({ isAlive }) => isAlive).length - (Math.floor(voters.length / 2) + 1);
 }
 
-/** Whether a member goes even without a successor. A member outlasts its store only under a leader of an earlier version. */
+/** Whether a member goes even without a successor. The stored state of an earlier release may have a member that has outlasted its store. */
 function mustGo({ isStoreEmptied, silentMs, store }: PlannedMember): boolean {
   return isStoreEmptied || (store?.state === Tombstone && silentMs >= startsWithinMs);
 }

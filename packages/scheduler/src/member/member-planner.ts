@@ -15,7 +15,7 @@ import {
 
 /** A member may vote once it has all but so many entries. */
 const mostMissing = 100;
-/** How long a vacancy waits for a node that could fill it. A node of an earlier version may never offer to. */
+/** How long a vacancy waits for a node that could fill it. Such a node may never offer to. */
 const volunteersWithinMs = 5 * volunteerEveryMs;
 
 const { Tombstone, Up } = metapb.StoreState;

@@ -9,7 +9,7 @@ import { flotillapb } from '@flotilla/protocol';
 import { type Runtime, repeat } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 
-/** The answer of an address. `refused` comes from a process of an earlier version, which belongs to a cluster once it answers at all. */
+/** The answer of an address. `refused` comes from a server without the call. That server may hold a cluster, so no other is founded beside it. */
 export type SurveyAnswer =
   | { readonly type: 'card'; readonly card: flotillapb.NodeCard }
   | { readonly type: 'refused' }

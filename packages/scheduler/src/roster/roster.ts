@@ -206,7 +206,7 @@ export class Roster {
     return holdsAllData(store) && this.#additions.some(({ id, isLearner }) => id === store.id && isLearner);
   }
 
-  /** A node of an earlier version starts at the member's address under an id of its own. */
+  /** A member has also started if a store at its address has an id of its own, as stored records of earlier releases may. */
   #unstarted(): Addition[] {
     return this.#additions.filter(({ id, peerUrls }) => {
       const addresses = peerUrls.map(addressOf);

@@ -122,7 +122,7 @@ export interface ClusterView {
   readonly regions: RegionTable;
   /** The traffic in bytes, by which hot regions are balanced where `load` is unset. */
   readonly heat: HeatView;
-  /** Unset if `balanceByLoad` is off, or a store reports no load, as those of earlier releases do. */
+  /** Unset if `balanceByLoad` is off, or a store has reported no load. */
   readonly load?: LoadView | undefined;
   readonly operators: OperatorsUnderWay;
   /** Whether an evict-leader or grant-leader scheduler exists for the store. */

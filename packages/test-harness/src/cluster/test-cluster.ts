@@ -363,7 +363,6 @@ export class TestCluster implements AsyncDisposable {
         requestTimeoutMs: 10_000,
         attemptTimeoutMs: 1_000,
         retryMaxMs: 100,
-        // Tests give these options to clients of release 0.4 too, which refuse a setting that is undefined.
         ...(this.#callsAtOnce !== undefined && { callsAtOnce: this.#callsAtOnce }),
         ...plan.routing,
       },
