@@ -74,7 +74,6 @@ export function createPeerHost(services: StoreServices, options: PeerHostOptions
     regions: new RegionTree(),
     reservedRegions: new Map(),
     copySlots: new CopySlots(60 * config.electionTicks * config.tickIntervalMs),
-    callJoiners: new Set(),
     applyQueue: { bytes: 0 },
 
     addLoaded: (region) => add(createLoadedPeer(host, region)),

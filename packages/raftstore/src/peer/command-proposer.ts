@@ -77,23 +77,11 @@ export function refusalAsLeader(peer: Replica, request: raft_cmdpb.RaftCmdReques
 /** Has a write share an entry with others of this turn, where it can. */
 function takeWrite(peer: Replica, request: raft_cmdpb.RaftCmdRequest, reply: Reply): errorpb.Error | undefined {
   const { maxBatchOperations } = peer.context.config;
-  const mayJoin = request.requests[0]?.call === undefined || joinsCalls(peer);
-  if (mayJoin) {
-    const refusal = checkRoom(peer, 0);
-    if (refusal !== undefined) return refusal;
-    if (peer.writes.add(request, reply, maxBatchOperations)) return undefined;
-  }
+  const refusal = checkRoom(peer, 0);
+  if (refusal !== undefined) return refusal;
+  if (peer.writes.add(request, reply, maxBatchOperations)) return undefined;
   proposeWrites(peer);
-  return mayJoin && peer.writes.add(request, reply, maxBatchOperations) ? undefined : propose(peer, request, reply);
-}
-
-/**
- * Whether every member applies all calls of an entry: each has said so, or is this one. While a change of members is under way, a new one
- * may be of an earlier version, and will apply every entry behind the change.
- */
-function joinsCalls({ context, node, region }: Replica): boolean {
-  if (node.hasPendingConfChange) return false;
-  return region.peers.every(({ storeId }) => storeId === context.storeId || context.callJoiners.has(storeId));
+  return peer.writes.add(request, reply, maxBatchOperations) ? undefined : propose(peer, request, reply);
 }
 
 /**

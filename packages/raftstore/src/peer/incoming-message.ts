@@ -47,8 +47,6 @@ export function handleRaftMessage(
     return;
   }
   if (message.message === undefined || isFromStalePeer(peer, message)) return;
-  if (message.joinsCalls) peer.context.callJoiners.add(fromPeer.storeId);
-  else peer.context.callJoiners.delete(fromPeer.storeId);
   if (toPeer.id < peer.meta.id) return;
   if (toPeer.id > peer.meta.id) {
     // If this store's peer was removed and a newer one is being added, the sender asks again once this one is gone.

@@ -76,8 +76,6 @@ export interface PeerContext extends StoreServices {
   /** Ranges that a snapshot under way will fill, by region id: nothing else may reserve them meanwhile. */
   readonly reservedRegions: Map<number, metapb.Region>;
   readonly copySlots: CopySlots;
-  /** Other stores whose last raft message said that they apply entries with several calls of a machine. */
-  readonly callJoiners: Set<number>;
   /** Bytes of entries that the apply worker has not applied. */
   readonly applyQueue: { bytes: number };
   /**

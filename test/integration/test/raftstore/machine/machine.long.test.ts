@@ -44,15 +44,8 @@ describe('a region with a machine', () => {
     }
   });
 
-  it('has calls of one turn share an entry, once every member has said that it applies them all', async () => {
+  it('has calls of one turn share an entry', async () => {
     await using cluster = await startMachineCluster(3);
-    const follower = cluster.nodes.find((node) => node !== counterLeader(cluster).node)?.store?.storeId;
-    let isOld = true;
-    cluster.network.filter = (message, fromStoreId) => {
-      // As a store of an older version sends them.
-      if (fromStoreId === follower) Object.assign(message, { joinsCalls: !isOld });
-      return true;
-    };
     const callThrice = async (): Promise<{ readonly answers: string[]; readonly entries: number }> => {
       const led = counterLeader(cluster);
       const lastIndex = (): number =>
@@ -62,11 +55,7 @@ describe('a region with a machine', () => {
       const answers = (await cluster.run(Promise.all(calls))).map(answerOf);
       return { answers, entries: lastIndex() - before };
     };
-    await cluster.sleep(5_000);
-    expect(await callThrice()).toEqual({ answers: ['1', '11', '11'], entries: 3 });
-    isOld = false;
-    await cluster.sleep(5_000);
-    expect(await callThrice()).toEqual({ answers: ['12', '22', '22'], entries: 1 });
+    expect(await callThrice()).toEqual({ answers: ['1', '11', '11'], entries: 1 });
   });
 
   it('is changed and read by calls alone; what lies beside it by anything else', async () => {
