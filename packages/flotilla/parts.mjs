@@ -25,6 +25,7 @@ const typeLibraries = { '@types/node': '^26.6.13' };
 const notInstalled = [
   'aws4fetch',
   'cborg',
+  'commander',
   'croner',
   'fastify',
   'light-my-request',
