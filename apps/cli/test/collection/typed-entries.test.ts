@@ -318,6 +318,11 @@ test('conditions and totals, by keys and by an index', async () => {
     'status\tcount\tsum(cents)\npaid\t2\t300\n',
   );
   expect(await bench.run('scan', '--order-by', 'a')).toBe(64);
+  for (const slip of ['-cents', 'status,cents:desc', 'cents:dsc', 'key:0:desc'])
+    await output(`scan --order-by ${slip}`, refused);
+  expect(await keysOf('--order-by "-a,b:c" --order-by a.."b.c:d" --order-by "cents":desc --limit 1')).toBe(
+    '["acme",2]',
+  );
   await output('aggregate --limit 1', { code: 64 });
   await output('aggregate --group-by status --order-by cents', refused);
   for (const line of ['count --where status', 'count --gt 1', 'scan a --by status']) await output(line, { code: 64 });
