@@ -21,14 +21,10 @@ export function columnAdderOf(totals: Totals, use: UseColumn): ColumnAdder {
   const extremes = [...spec.min, ...spec.max].map(useField);
   const keepers = [...mins, ...maxes];
   const sorted = best?.ordering.orderBy.map(({ path }) => useField(path)) ?? [];
-  let numberGroups: NumberGroups | undefined;
   return (chunk, slots) => {
     if (slots.length === 0) return;
     const columnsOf = (used: typeof sums) => used.map((columnIn) => columnIn(chunk));
-    const grouped = columnsOf(groupings);
-    if (grouped.length === 1 && grouped[0]?.numbers !== undefined)
-      numberGroups ??= new NumberGroups(totals, slots.length);
-    const groups = countGroups(totals, grouped, slots, numberGroups);
+    const groups = countGroups(totals, columnsOf(groupings), slots);
     for (const [at, column] of columnsOf(sums).entries()) addTerms(totals, at, chunk, column, slots, groups);
     for (const [at, column] of columnsOf(extremes).entries())
       addExtremes(keepers[at] as Totals['mins'][number], column, slots, groups);
@@ -37,12 +33,7 @@ export function columnAdderOf(totals: Totals, use: UseColumn): ColumnAdder {
 }
 
 /** Counts each row for its group. Returns the group of each, or `undefined` if all have the group 0. */
-function countGroups(
-  totals: Totals,
-  columns: readonly Column[],
-  slots: Uint16Array,
-  numberGroups: NumberGroups | undefined,
-): Int32Array | undefined {
+function countGroups(totals: Totals, columns: readonly Column[], slots: Uint16Array): Int32Array | undefined {
   if (columns.length === 0) {
     totals.addCount(slots.length);
     return undefined;
@@ -55,10 +46,10 @@ function countGroups(
   const known = combinations <= 0xff_ff ? new Int32Array(combinations).fill(-1) : undefined;
   for (let at = 0; at < slots.length; at += 1) {
     const slot = slots[at] as number;
-    const combination = known === undefined ? -1 : combinationOf(columns, slot);
+    const isNumber = columns.length === 1 && codes[slot] === numberCode;
+    const combination = isNumber || known === undefined ? -1 : combinationOf(columns, slot);
     let group = combination < 0 ? -1 : ((known as Int32Array)[combination] as number);
-    if (numberGroups !== undefined && codes[slot] === numberCode)
-      group = numberGroups.of((numbers as Float64Array)[slot] as number);
+    if (isNumber) group = totals.slotOfNumber((numbers as Float64Array)[slot] as number);
     else if (group < 0) {
       for (let part = 0; part < columns.length; part += 1)
         fields[part] = fieldOf(cellAt(columns[part] as Column, slot));
@@ -69,31 +60,6 @@ function countGroups(
     totals.addCount(1, group);
   }
   return groups;
-}
-
-/** Remembers the groups of numbers by their lowest bits, which tell most ids apart. That is several times as quick as a Map. */
-class NumberGroups {
-  readonly #totals: Totals;
-  readonly #numbers: Float64Array;
-  /** One more than the group; 0 for none. */
-  readonly #groups: Int32Array;
-
-  /** `rows` are those of the query's first step, so that a small query takes little memory. */
-  constructor(totals: Totals, rows: number) {
-    const size = rows < 64 ? 16 : 2 ** 15;
-    this.#totals = totals;
-    this.#numbers = new Float64Array(size);
-    this.#groups = new Int32Array(size);
-  }
-
-  of(number: number): number {
-    const at = number & (this.#groups.length - 1);
-    if (this.#groups[at] === 0 || this.#numbers[at] !== number) {
-      this.#numbers[at] = number;
-      this.#groups[at] = 1 + this.#totals.slotOf([fieldOf(number)]);
-    }
-    return (this.#groups[at] as number) - 1;
-  }
 }
 
 /** One number for the codes of a row; -1 if a cell lies in no dictionary. */

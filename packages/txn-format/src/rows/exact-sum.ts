@@ -101,15 +101,20 @@ export class ExactSum {
     let kept = 0;
     for (let at = 0; at < parts.length; at += 1) {
       const part = parts[at] as number;
-      const rounded = carried + part;
-      const ofPart = rounded - carried;
-      const lost = carried - (rounded - ofPart) + (part - ofPart);
+      const lost = lostIn(carried, part);
       if (lost !== 0) parts[kept++] = lost;
-      carried = rounded;
+      carried += part;
     }
     if (carried !== 0) parts[kept++] = carried;
     if (parts.length !== kept) parts.length = kept;
   }
+}
+
+/** Exactly what the addition of two numbers rounds away (Knuth's two-sum). It is not finite if any step is not. */
+export function lostIn(left: number, right: number): number {
+  const rounded = left + right;
+  const ofRight = rounded - left;
+  return left - (rounded - ofRight) + (right - ofRight);
 }
 
 /** A number as a multiple of the smallest one. */

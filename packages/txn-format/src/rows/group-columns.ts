@@ -2,8 +2,9 @@
 import { types } from 'node:util';
 import { type Field, fieldAsJson } from '../values/field.ts';
 import { compareValues, identityOf } from '../values/order.ts';
-import { ExactSum, sumRule } from './exact-sum.ts';
+import { ExactSum, lostIn, sumRule } from './exact-sum.ts';
 import { sizeOfField } from './field-column.ts';
+import { NumberMap } from './number-map.ts';
 
 /** Hears by how many bytes the strings and bytes of a column have grown. */
 export type Hold = (bytes: number) => void;
@@ -14,25 +15,34 @@ export class GroupSlots {
   readonly columns: readonly Field[][];
   size = 0;
   readonly #hold: Hold;
-  /** The groups of one field that is a number or a string, by that field. */
-  readonly #byField = new Map<unknown, number>();
+  /** The groups of one field that is a number, by that field. */
+  readonly #byNumber = new NumberMap();
+  /** The groups of one field that is a string, by that field. */
+  readonly #byString = new Map<unknown, number>();
   /** All others, by the texts of their fields. */
   readonly #byText = new Map<unknown, number>();
+  /** Whether a group began with a bigint, for which an equal number would stand. */
+  #hasBigints = false;
 
   constructor(groupings: number, hold: Hold) {
     this.columns = Array.from({ length: groupings }, () => []);
     this.#hold = hold;
   }
 
+  /** As `slotOf` for one number, but `undefined` unless the group exists and its field cannot change. */
+  knownSlotOf(field: number): number | undefined {
+    return this.#hasBigints ? undefined : this.#byNumber.get(field);
+  }
+
   /** A new group gets the next slot. The array is not kept. */
   slotOf(fields: readonly Field[]): number {
-    const [first] = fields;
+    const first = fields[0];
     // biome-ignore lint/suspicious/noDoubleEquals: only this operator compares a number with a bigint by value
     const only = typeof first === 'bigint' && Number(first) == (first as unknown) ? Number(first) : first;
     const isPlain = fields.length === 1 && (typeof only === 'number' || typeof only === 'string');
-    const slots = isPlain ? this.#byField : this.#byText;
+    const slots = isPlain ? this.#byString : this.#byText;
     const name = isPlain ? only : textOf(fields);
-    const known = slots.get(name);
+    const known = typeof name === 'number' ? this.#byNumber.get(name) : slots.get(name);
     if (known !== undefined) {
       for (let at = 0; at < fields.length; at += 1) {
         const column = this.columns[at] as Field[];
@@ -45,7 +55,9 @@ export class GroupSlots {
       this.columns[at]?.push(field);
       this.#hold(sizeOfField(field));
     }
-    slots.set(name, this.size);
+    this.#hasBigints ||= typeof first === 'bigint';
+    if (typeof name === 'number') this.#byNumber.set(name, this.size);
+    else slots.set(name, this.size);
     return this.size++;
   }
 
@@ -75,35 +87,51 @@ function standsFor(field: Field, equal: Field): boolean {
   return types.isDate(field) || fieldAsJson(field).join() < fieldAsJson(equal).join();
 }
 
-/** The sum of each group. A sum is a plain number for as long as its terms and itself are safe integers. */
+/**
+ * The sum of each group. A sum needs no object for as long as two numbers can hold it, as they can for whole numbers and amounts of money.
+ *
+ * Invariant: the terms of a group add up to exactly its two numbers, unless the first is NaN. The second is then a position in `#exacts`.
+ */
 export class SumColumn {
-  readonly #sums: (number | ExactSum)[] = [];
+  /** For each group its rounded sum, and what the roundings have lost. */
+  #pairs = new Float64Array(8);
+  readonly #exacts: ExactSum[] = [];
+  #size = 0;
 
   addGroup(): void {
-    this.#sums.push(0);
+    this.#size += 1;
+    if (2 * this.#size <= this.#pairs.length) return;
+    const pairs = new Float64Array(2 * this.#pairs.length);
+    pairs.set(this.#pairs);
+    this.#pairs = pairs;
   }
 
   add(slot: number, term: number | bigint): void {
-    const sum = this.#sums[slot];
     if (typeof term === 'bigint') this.#exact(slot).addBigint(term);
-    else if (typeof sum === 'number' && Number.isSafeInteger(term) && Number.isSafeInteger(sum + term))
-      this.#sums[slot] = sum + term;
-    else this.#exact(slot).add(term);
+    else if (!this.#addToPair(slot, term)) this.#exact(slot).add(term);
   }
 
   total(slot: number): number | bigint {
-    const sum = this.#sums[slot] as number | ExactSum;
-    return typeof sum === 'number' ? sum : sum.total();
+    // One addition rounds once.
+    const rounded = (this.#pairs[2 * slot] as number) + (this.#pairs[2 * slot + 1] as number);
+    return Math.abs(rounded) <= Number.MAX_SAFE_INTEGER ? rounded : this.#exact(slot).total();
   }
 
   /** Whether a term of any group was a bigint. */
   hasBigints(): boolean {
-    return this.#sums.some((sum) => typeof sum !== 'number' && sum.hasBigints);
+    return this.#exacts.some((sum) => sum.hasBigints);
   }
 
   /** What `merge` takes, for each group. */
   cells(): unknown[] {
-    return this.#sums.map((sum) => (typeof sum === 'number' ? sum : sum.cell()));
+    const cells: unknown[] = [];
+    for (let slot = 0; slot < this.#size; slot += 1) {
+      const sum = this.#pairs[2 * slot] as number;
+      const rest = this.#pairs[2 * slot + 1] as number;
+      if (Number.isNaN(sum)) cells.push(this.#exact(slot).cell());
+      else cells.push(rest === 0 ? sum : [rest, sum]);
+    }
+    return cells;
   }
 
   /** The sum of a group as release 0.8 sends it. */
@@ -119,12 +147,29 @@ export class SumColumn {
     else this.#exact(slot).merge(sumRule(cell));
   }
 
+  /** Returns false, and changes nothing, if the pair would lose a bit. An overflow, an infinity and a sum that has left its pair lose NaN. */
+  #addToPair(slot: number, term: number): boolean {
+    const pairs = this.#pairs;
+    const sum = pairs[2 * slot] as number;
+    const lost = lostIn(sum, term);
+    if (lost !== 0) {
+      const rest = pairs[2 * slot + 1] as number;
+      if (lostIn(rest, lost) !== 0) return false;
+      pairs[2 * slot + 1] = rest + lost;
+    }
+    pairs[2 * slot] = sum + term;
+    return true;
+  }
+
   #exact(slot: number): ExactSum {
-    const sum = this.#sums[slot] as number | ExactSum;
-    if (typeof sum !== 'number') return sum;
+    const sum = this.#pairs[2 * slot] as number;
+    const rest = this.#pairs[2 * slot + 1] as number;
+    if (Number.isNaN(sum)) return this.#exacts[rest] as ExactSum;
     const exact = new ExactSum();
+    exact.add(rest);
     exact.add(sum);
-    this.#sums[slot] = exact;
+    this.#pairs[2 * slot] = Number.NaN;
+    this.#pairs[2 * slot + 1] = this.#exacts.push(exact) - 1;
     return exact;
   }
 }

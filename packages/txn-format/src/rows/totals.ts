@@ -179,6 +179,11 @@ export class Totals {
     return slot;
   }
 
+  /** As `slotOf`, for totals with one grouping and an entry that has a number for that. */
+  slotOfNumber(found: number): number {
+    return this.#slots.knownSlotOf(found) ?? this.slotOf([fieldOf(found)]);
+  }
+
   /** Counts entries of a group. */
   addCount(entries: number, slot = 0): void {
     this.#counts[slot] = (this.#counts[slot] as number) + entries;
