@@ -72,10 +72,7 @@ test('lists the indexes of a collection and looks up by them, for those who may 
   expect(await get('/indexes', { in: 'crew' })).toMatchObject({ indexes: [{ name: 'age', on: ['ship', 'age'] }] });
   expect(await lookUp(['Fram', '7'])).toMatchObject({ pairs: [{ key: base64('k7') }] });
   const { last, pairs } = await lookUp(['Fr']);
-  expect(last).toEqual(['"Fram"', '99']);
-  expect((await lookUp([], { last: '["Fram","100"]', after: base64('k100') })).pairs).toMatchObject([
-    { key: base64('k101') },
-  ]);
+  expect(pairs.at(-1).key).toBe(base64('k99'));
   await crew.batch(['k0', 'k99'].map((key) => ({ type: 'delete', key })));
   expect(await lookUp(['Fr'], { last: JSON.stringify(last), after: pairs.at(-1).key })).toMatchObject({
     pairs: [{ key: base64('k100') }, { key: base64('k101') }],

@@ -106,7 +106,7 @@ export interface DataPage {
   readonly hasMore: boolean;
   /** With `total=true`: the number of all selected entries, in the snapshot of this page. */
   readonly total?: number;
-  /** If more keys follow in an index or a sorted list: the fields of this page's last entry, or a cursor. */
+  /** If more keys follow in an index or a sorted list: the cursor of the next page. */
   readonly last?: readonly string[];
   /** Names a field that `where` compares with another type than the first and last entries have there. */
   readonly warning?: string;
