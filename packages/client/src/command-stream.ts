@@ -1,9 +1,9 @@
 import { asBuffer, commandMethods, commandOpening, flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { type BatchStream, type Connection, grpcStatus, statusError } from '@flotilla/rpc';
+import { type BatchStream, type CallFailure, type Connection, grpcStatus, statusError } from '@flotilla/rpc';
 import { type Runtime, type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import { failedOutcome } from './call-failure.ts';
-import type { AttemptFailure, AttemptOutcome, OpenCommands } from './store-channels.ts';
+import type { AttemptFailure, AttemptOutcome, CommandOutcome, OpenCommands } from './store-channels.ts';
 
 /** Carries commands to one store, and their answers back. */
 interface CommandLink extends Omit<BatchStream<flotillapb.CommandBatch>, 'cancel'> {
@@ -12,7 +12,7 @@ interface CommandLink extends Omit<BatchStream<flotillapb.CommandBatch>, 'cancel
 
 /** A command that waits for its answer. */
 export interface PendingCommand extends flotillapb.Command {
-  readonly settle: (outcome: AttemptOutcome<Uint8Array>) => void;
+  readonly settle: (outcome: CommandOutcome) => void;
   /** The link on which the command was sent. */
   link: CommandLink | undefined;
 }
@@ -31,7 +31,8 @@ const mostGivenUp = 4_096;
 
 /**
  * Requests to one store over one stream: those of one turn of the event loop leave in one message, which costs a small part of
- * what a call each would. The stream is opened when it is first needed, and again after a failure.
+ * what a call each would. The stream is opened when it is first needed, and again after a failure. A program's own server may offer
+ * TinyKV's single calls alone, and then gets nothing on the stream again.
  */
 export class CommandStream implements OpenCommands<PendingCommand> {
   readonly #connection: Pick<Connection, 'address' | 'batches'>;
@@ -52,6 +53,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   #isFlushDue = false;
   #isBlocked = false;
   #isHeld = false;
+  #isUnsupported = false;
   #isClosed = false;
 
   constructor(
@@ -80,7 +82,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   }
 
   takes({ path }: { readonly path: string }): boolean {
-    return !this.#isClosed && methodOfPath.has(path);
+    return !this.#isUnsupported && !this.#isClosed && methodOfPath.has(path);
   }
 
   /** Sends a request once. Never rejects. Returns nothing for what cannot go this way. */
@@ -88,10 +90,10 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     method: MethodDefinition<Request, Response>,
     request: Request,
     limits: AttemptLimits,
-  ): Promise<AttemptOutcome<Response>> | undefined {
+  ): Promise<CommandOutcome<Response>> | undefined {
     if (!this.takes(method)) return undefined;
     if (limits.signal.aborted) return Promise.resolve({ type: 'notSent', cause: limits.signal.reason });
-    return withinLimits<AttemptOutcome<Response>>(this.#runtime, limits, (hear) => {
+    return withinLimits<CommandOutcome<Response>>(this.#runtime, limits, (hear) => {
       const pending = this.start(method, request, hear);
       return () => this.giveUp(pending);
     });
@@ -101,10 +103,12 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   start<Request, Response>(
     method: MethodDefinition<Request, Response>,
     request: Request,
-    settle: (outcome: AttemptOutcome<Response>) => void,
+    settle: (outcome: CommandOutcome<Response>) => void,
   ): PendingCommand {
     const name = methodOfPath.get(method.path) as flotillapb.CommandMethod;
-    return this.begin(name, method.requestSerialize(request), (outcome) => settle(decoded(outcome, method)));
+    return this.begin(name, method.requestSerialize(request), (outcome) => {
+      settle(outcome === 'unsupported' ? outcome : decoded(outcome, method));
+    });
   }
 
   /** Sends an encoded request; `settle` hears once how it ended, unless it is given up. */
@@ -230,7 +234,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
           this.#flush();
         },
         onRetired: () => this.#leave(link),
-        onEnd: (failure) => this.#fail(link, failure === undefined ? ended : failedOutcome(failure)),
+        onEnd: (failure) => this.#fail(link, outcomeOf(failure)),
       });
       link = { write, end, close: cancel };
       const client = this.#runtime.describeClient?.();
@@ -276,8 +280,9 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   }
 
   /** A link is over, and with it the commands that were sent on it and have no answer. */
-  #fail(over: CommandLink | undefined, failure: AttemptFailure): void {
+  #fail(over: CommandLink | undefined, failure: AttemptFailure | 'unsupported'): void {
     const isPresent = this.#link === over;
+    if (failure === 'unsupported') this.#isUnsupported = true;
     if (isPresent) {
       this.#link = undefined;
       this.#isBlocked = false;
@@ -287,7 +292,8 @@ export class CommandStream implements OpenCommands<PendingCommand> {
       // What has not been sent waited for the present link.
       if (link === undefined ? !isPresent : link !== over) continue;
       this.#pending.delete(id);
-      settle(link === undefined ? { type: 'notSent', cause: failure.cause } : failure);
+      if (failure === 'unsupported' || this.#isUnsupported) settle('unsupported');
+      else settle(link === undefined ? { type: 'notSent', cause: failure.cause } : failure);
     }
   }
 }
@@ -302,6 +308,14 @@ function decoded<Response>(
   } catch (cause) {
     return { type: 'broken', cause };
   }
+}
+
+/** What the end of a stream means for its commands without an answer: `unsupported` when the store takes none this way. */
+function outcomeOf(failure: CallFailure | undefined): AttemptFailure | 'unsupported' {
+  if (failure === undefined) return ended;
+  return failure.type === 'refused' && failure.cause.code === grpcStatus.UNIMPLEMENTED
+    ? 'unsupported'
+    : failedOutcome(failure);
 }
 
 /** A store that is shutting down says that it has not begun with a command. */

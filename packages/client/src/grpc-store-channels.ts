@@ -75,7 +75,7 @@ export class GrpcStoreChannels implements StoreChannels {
     }
     const limits = { signal, timeoutMs };
     let outcome = await channel.commands.send(method, request, limits);
-    if (outcome === undefined) {
+    if (outcome === undefined || outcome === 'unsupported') {
       const single = await channel.connection.call(method, request, limits);
       outcome = single.type === 'answered' ? single : failedOutcome(single);
     }

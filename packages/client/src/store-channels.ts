@@ -42,7 +42,7 @@ export interface StoreStream<Response> {
   close(): void;
 }
 
-/** How a command ended; `unsupported` when the store in this process does not offer the method as a local call. */
+/** How a command ended; `unsupported` when the store turns out not to take it this way, and has not begun with it. */
 export type CommandOutcome<Response = Uint8Array> = AttemptOutcome<Response> | 'unsupported';
 
 /** A connection that stands, and takes requests without a promise, a signal or a timer for each. */
@@ -53,7 +53,7 @@ export interface OpenCommands<Pending = unknown> {
   start<Request, Response>(
     method: MethodDefinition<Request, Response>,
     request: Request,
-    settle: (outcome: AttemptOutcome<Response>) => void,
+    settle: (outcome: CommandOutcome<Response>) => void,
   ): Pending;
   /** Stops waiting for a request. Returns `false` if it was never sent. */
   giveUp(pending: Pending): boolean | undefined;

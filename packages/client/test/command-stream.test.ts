@@ -28,7 +28,7 @@ it('sends what is asked in one turn as one message, and matches answers that com
   calls[0]?.write({ answers: [answer(batch[2]!, 'C'), answer(batch[0]!, 'A')], isDraining: false });
   calls[0]?.write({ answers: [answer(batch[1]!, 'B')], isDraining: false });
   const values = (await outcomes).map((outcome) => {
-    if (outcome.type !== 'answered') throw new Error('not answered');
+    if (outcome === 'unsupported' || outcome.type !== 'answered') throw new Error('not answered');
     return Buffer.from(outcome.response.value).toString();
   });
   expect(values).toEqual(['A', 'B', 'C']);
@@ -42,12 +42,10 @@ it('takes only the methods that may travel this way', async () => {
   ).toBeUndefined();
 });
 
-it('fails the commands of a stream that the server refuses', async () => {
+it('finds out that a server does not offer it, and asks no more', async () => {
   const { stream } = await start(false);
-  expect(await Promise.all([get(stream, 'a'), get(stream, 'b')])).toMatchObject([
-    { type: 'refused' },
-    { type: 'refused' },
-  ]);
+  expect(await Promise.all([get(stream, 'a'), get(stream, 'b')])).toEqual(['unsupported', 'unsupported']);
+  expect(stream.send(rawGet, kvrpcpb.RawGetRequest.create(), { signal: never, timeoutMs: 1 })).toBeUndefined();
 });
 
 it('does not know what became of what was sent on a stream that breaks, and opens another', async () => {
