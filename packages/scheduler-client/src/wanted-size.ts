@@ -35,8 +35,11 @@ export function wantedSizeOf(region: metapb.Region, allStores: readonly SizedSto
   return { mayGrow, mergedBytes: Math.min(...limits) * (mayGrow ? mergedShare : 1) };
 }
 
-/** A store that has not reported lets them grow. Otherwise the loss of the scheduler's leader would have all regions cut. */
-function letsGrow({ stats }: SizedStore): boolean {
-  if (stats === undefined) return true;
+/**
+ * A node that has not reported lets them grow. Otherwise the loss of the scheduler's leader would have all regions cut. A store that tells
+ * no release is a program's own, and knows nothing of grown regions.
+ */
+function letsGrow({ stats, store }: SizedStore): boolean {
+  if (stats === undefined) return store.binaryVersion !== undefined;
   return (stats.grownRegionBytes ?? 0) > 0;
 }

@@ -5,6 +5,7 @@ import {
   binaryVersionOf,
   clusterVersionOf,
   oldestVersion,
+  presentStores,
   readyVersionOf,
   releaseOf,
   type VersionFields,
@@ -45,7 +46,7 @@ export function olderStoreRefusal(storeId: number, told: Told): SchedulerError |
 export function checkStoreVersion(store: metapb.Store, records: readonly metapb.Store[]): void {
   const refusal = olderStoreRefusal(store.id, store);
   if (refusal !== undefined) throw refusal;
-  const version = records.length === 0 ? 0 : clusterVersionOf(records);
+  const version = presentStores(records).length === 0 ? 0 : clusterVersionOf(records);
   if (readyVersionOf(store) >= version) return;
   const release = releaseOf(Math.max(version, oldestVersion));
   const text = `store ${store.id} is of an earlier version, which cannot read this cluster's data; upgrade it to release ${release} or later`;
