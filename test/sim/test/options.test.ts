@@ -56,7 +56,7 @@ describe('the options of an exploration', () => {
     [['--nice', '20'], '--nice: must be a whole number from 0 to 19'],
     [['--jobs', '100000'], '--jobs: must be a whole number from 0 to 256'],
     [['--seed-seconds', '0'], '--seed-seconds: must be a whole number of at least 1'],
-    [['--seeds', '5'], '--seeds'],
+    [['--seeds', '5', '--minutes', '1'], '--seeds goes without --minutes'],
   ])('refuse %j', (args, reason) => {
     expect(() => parseExploreOptions(args)).toThrow(reason);
   });

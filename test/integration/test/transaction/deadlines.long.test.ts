@@ -53,7 +53,7 @@ async function expectEnds(
   expect(await cluster.run(Promise.all(ends))).toEqual(names.map((name) => `${name}: ${code}`));
 }
 
-test.each(['getAllStores', 'allocateTimestamps', 'scanRegions'] as const)(
+test.each(['allocateTimestamps', 'scanRegions'] as const)(
   'every call ends at its deadline while the scheduler does not answer %s',
   async (method) => {
     await using cluster = await TestCluster.start(1);
@@ -61,11 +61,20 @@ test.each(['getAllStores', 'allocateTimestamps', 'scanRegions'] as const)(
     vi.spyOn(options.schedulerClient, method).mockReturnValue(new Promise<never>(() => {}));
     // A leader fetches timestamps too.
     if (method === 'allocateTimestamps') cluster.nodes[0]!.schedulerLink!.hang(false);
-    const { begin: _begin, snapshot: _snapshot, ...ofCollections } = reads;
-    const calls = { ...writes, ...(method === 'getAllStores' ? ofCollections : reads) };
-    await expectEnds(cluster, createTransactionClient(options), calls, 700, 'unavailable');
+    await expectEnds(cluster, createTransactionClient(options), { ...writes, ...reads }, 700, 'unavailable');
   },
 );
+
+test("a call that needs the cluster's version ends at its deadline while the scheduler does not list the stores", async () => {
+  await using cluster = await TestCluster.start(1);
+  const options = cluster.transactionClientOptions('client');
+  vi.spyOn(options.schedulerClient, 'getAllStores').mockReturnValue(new Promise<never>(() => {}));
+  const calls: Calls = {
+    count: (db, limit) => db.collection('ships').count({ where: { crew: 1 }, ...limit }),
+    page: (db, limit) => db.collection('ships').page({ orderBy: { crew: 'asc' }, limit: 1, ...limit }),
+  };
+  await expectEnds(cluster, createTransactionClient(options), calls, 700, 'unavailable');
+});
 
 test('a commit that has reached no store certainly failed, and says so at its deadline', async () => {
   await using cluster = await TestCluster.start(1);

@@ -16,7 +16,8 @@ The library's operators work too: --where "{ tags: has('urgent') }"`;
 const groupHelp = `
 A group is a path, key:N for a part of a tuple key, counted from 0, or either
 of them behind day: or month:, such as day:paidAt. Groups sort by count, group,
-or a total such as sum or 'sum(cents)'; the ten best: --order-by sum:desc --limit 10`;
+or a total such as sum or 'sum(cents)'. For the ten best, write
+--order-by sum:desc --limit 10.`;
 
 const more = (text: string, earlier: readonly string[] = []) => [...earlier, text];
 
