@@ -1,6 +1,6 @@
 // No run here waits for a periodic duty. The wall clock is set forward between runs, and a close without time stands for a kill.
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { dataRange, openClassicLevelEngine, type StoredFamily, userKey } from '@flotilla/engine';
 import { collectionPrefix } from '@flotilla/region';
@@ -140,10 +140,15 @@ test('an archive has the raw keys of logs that short runs have compacted', async
   for (let n = 0; n < 8; n += 1) expect(await copy.get(`key-${n}`)).toHaveLength(mib);
 });
 
-test('damaged notes count as none, and a close with nothing left removes them', async () => {
+test('damaged notes count as none, and the next run replaces them', async () => {
   const { directory, run } = await program();
   await run();
   writeFileSync(join(directory, 'UPKEEP'), '1 {"sweepsAfter":');
   await run();
-  expect(existsSync(join(directory, 'UPKEEP'))).toBe(false);
+  const notes = await UpkeepFile.open(directory);
+  expect([notes.get('sweepsAfter'), notes.get('cutRuns'), notes.get('hasRebuiltIndexes')]).toEqual([
+    undefined,
+    undefined,
+    true,
+  ]);
 });
