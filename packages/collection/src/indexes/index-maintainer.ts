@@ -75,7 +75,7 @@ export class IndexMaintainer implements IndexUpkeep {
   /** The schema version that a `clear` names for a stored key's collection, if that is known to have indexes. */
   schemaVersionOf(key: Uint8Array): bigint | undefined {
     const kept = this.#keptFor(key);
-    return kept && kept.schemaVersion + flagFor(kept.indexes);
+    return kept && namedVersionOf(kept.schemaVersion, kept.indexes);
   }
 
   /** The most rows that a stored entry has in the known indexes. */
@@ -89,13 +89,13 @@ export class IndexMaintainer implements IndexUpkeep {
     return count;
   }
 
-  /** The schema version with which a single write asks its leader for the rows; `undefined` unless one region holds the whole collection. */
+  /** The schema version with which a single write or a patch asks its leader for the rows; `undefined` unless one region holds the whole collection. */
   versionForLeader(key: Uint8Array, valueBytes: number): bigint | undefined {
     const kept = this.#keptFor(key);
     if (kept === undefined || valueBytes * kept.indexes.length > maxLeaderBytes) return undefined;
     const region = this.#deps().requests.knownRegionOf(kept.first);
     const isWhole = region !== undefined && endsAfter(region, kept.last);
-    return isWhole ? kept.schemaVersion : undefined;
+    return isWhole ? namedVersionOf(kept.schemaVersion, kept.indexes) : undefined;
   }
 
   versionForPatch(key: Uint8Array, writes: OwnWrites): bigint | undefined {
@@ -213,7 +213,7 @@ export class IndexMaintainer implements IndexUpkeep {
         const writes = types.isPromise(rows) ? await rows : rows;
         if (changes.indexes.some(({ added, rows }) => unnotedTraitsOf(rows, added) !== undefined))
           writes.push(...(await this.#noteTraits(collection, changes, basis, time)));
-        return { schemaVersion: schemaVersion + flagFor(indexes), entries, rows: writes };
+        return { schemaVersion: namedVersionOf(schemaVersion, indexes), entries, rows: writes };
       } catch (error) {
         if (!(error instanceof TransactionError && refusalsByIndexes.includes(error.code))) throw error;
         // No store has seen this write, and so none has told that the index in its way is gone.
@@ -303,9 +303,9 @@ export class IndexMaintainer implements IndexUpkeep {
   }
 }
 
-/** Tells a leader that this client knows rows 4. */
-function flagFor(indexes: readonly IndexRows[]): bigint {
-  return indexes.some(({ isCurrent }) => isCurrent) ? currentWriterFlag : 0n;
+/** The schema version as every request names it. Without the flag, a leader takes the client for one that does not know rows 4. */
+function namedVersionOf(schemaVersion: bigint, indexes: readonly IndexRows[]): bigint {
+  return indexes.some(({ isCurrent }) => isCurrent) ? schemaVersion + currentWriterFlag : schemaVersion;
 }
 
 /** Only a reader that a program has supplied can lack `getPairs`. */

@@ -8,7 +8,7 @@ import { type IndexedEntry, IndexRows, type Row } from './index-rows.ts';
 import { addChangedRows, type ChangedRows } from './row-changes.ts';
 import { unnotedTraitsOf } from './row-traits.ts';
 
-/** A client that keeps rows 4 adds this to the schema version in a prewrite and a clear, if the collection has such an index. No timestamp is so high. */
+/** A client that keeps rows 4 adds this to the schema version in each write, if the collection has such an index. No timestamp is so high. */
 export const currentWriterFlag: bigint = 1n << 62n;
 
 /** Tells which writes a client of release 0.8 can make beside an index with rows 4. */

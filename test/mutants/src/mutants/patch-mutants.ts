@@ -37,6 +37,18 @@ export const patchMutants: readonly Mutant[] = [
     edits: [{ module: step, find: 'plan(records, before, after)', replace: 'plan(records, undefined, after)' }],
   },
   {
+    id: 'patch-of-a-former-writer',
+    description: 'a client names the schema version of a patch as release 0.8 does, so that a leader refuses it',
+    profile: 'everything',
+    edits: [
+      {
+        module: 'collection/indexes/index-maintainer',
+        find: 'isWhole ? namedVersionOf(kept.schemaVersion, kept.indexes)',
+        replace: 'isWhole ? kept.schemaVersion',
+      },
+    ],
+  },
+  {
     id: 'patch-with-unchecked-reads',
     description: 'a leader commits a serializable transaction with patches whatever has become of its reads',
     profile: 'scenes',
