@@ -50,7 +50,7 @@ it('refuses what gRPC refuses, with the same status', async () => {
   expect(await callsTo(server, 8).call(rawPut, put, {})).toMatchObject({ code: status.FAILED_PRECONDITION });
   const unknown = { ...rawPut, path: '/tinykvpb.TinyKv/RawSing' };
   expect(await callsTo(server).call(unknown, put, {})).toMatchObject({ code: status.UNIMPLEMENTED });
-  const streamed = { ...rawPut, path: tinykvpb.TinyKv.raft.path };
+  const streamed = { ...rawPut, path: tinykvpb.TinyKv.snapshot.path };
   expect(await callsTo(server).call(streamed, put, {})).toMatchObject({ code: status.UNIMPLEMENTED });
   expect(server.store.data.size).toBe(0);
 });

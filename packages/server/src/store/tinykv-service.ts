@@ -41,18 +41,20 @@ export function callContextOf({ store, config, runtime, observe = () => {} }: Ti
 }
 
 const noTransactions = 'transactions are not offered by this server; use the raw calls';
+const noRaft = 'raft messages travel in frames, and not by gRPC; a node before release 0.8 has to be upgraded';
 const noCoprocessor = 'the coprocessor is not offered by this server';
 
 /** The service `tinykvpb.TinyKv` of one store. Raft messages do not come here, but by `createRaftProtocol`. */
 export function createTinyKvService(options: TinyKvServiceOptions): GrpcService {
   const { store, config, runtime } = options;
-  const { coprocessor, raft: _, snapshot, ...single } = tinykvpb.TinyKv;
+  const { coprocessor, raft, snapshot, ...single } = tinykvpb.TinyKv;
   const context = callContextOf(options);
   const snapshots = new SnapshotService(store, runtime.timers, config.snapshotIdleTimeoutMs);
   return {
     methods: [
       ...serveStoreCalls(single, options).methods,
       serveUnimplemented(coprocessor, context, noCoprocessor),
+      serveUnimplemented(raft, context, noRaft),
       serveClientStream(snapshot, context, (stream) => snapshots.receive(stream)),
     ],
     drain: () => snapshots.drain(),
