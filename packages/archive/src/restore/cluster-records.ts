@@ -8,8 +8,15 @@ import {
   restoreMarkKey,
 } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
-import { coordinationpb, physicalPartOf, timestampIn } from '@flotilla/protocol';
-import { clusterVersionOf, type SchedulerClient, timestampCallsOf, versionRefusal } from '@flotilla/scheduler-client';
+import { coordinationpb, type metapb, physicalPartOf, timestampIn } from '@flotilla/protocol';
+import { poll, type Runtime } from '@flotilla/runtime';
+import {
+  clusterVersionOf,
+  reachableVersionOf,
+  type SchedulerClient,
+  timestampCallsOf,
+  versionRefusal,
+} from '@flotilla/scheduler-client';
 import { archiveRecordKey } from '../archive-record.ts';
 import { BackupError } from '../backup-error.ts';
 import { isMachineRecord } from '../machine-records.ts';
@@ -24,15 +31,20 @@ const machineStart = Uint8Array.of(0x6d);
 const safePointKey = Uint8Array.of(0x74, 0x00, 0xff);
 /** How long one write may be tried: a restore outlasts elections, splits and stores that restart. */
 const patienceMs = 120_000;
+/** A store that runs marks its directory after its next heartbeat. */
+const markingMs = 15_000;
+const markingPolicy = { backoffInitialMs: 20, backoffMaxMs: 500 };
 
 /** The records of a cluster beneath keys, transactions and coordination, as a backup has them. */
 export class ClusterRecords {
   readonly #scheduler: SchedulerClient;
+  readonly #runtime: Runtime;
   readonly #client: RawClient;
   readonly #machine: MachineClient;
 
   constructor(reach: ClusterReach) {
     this.#scheduler = reach.schedulerClient;
+    this.#runtime = reach.runtime;
     // Whoever restores writes alone, and the same again.
     const config = { keyPrefix: '', maxKeyBytes: 10 * 1024, retryUnknownWrites: true, requestTimeoutMs: patienceMs };
     this.#client = createRawClient({ ...reach, config });
@@ -89,12 +101,19 @@ export class ClusterRecords {
   }
 
   /**
-   * Makes sure that the cluster has the version under which the data of a backup were written.
+   * Makes sure that the cluster has the version under which the data of a backup were written. A restore often follows the first start of
+   * its cluster at once. So this waits for the founding, and for upgraded stores that are about to mark their directories.
    *
    * @throws {BackupError} `restoreRefused`; {SchedulerError}.
    */
   async requireVersion(version: number, signal: AbortSignal): Promise<void> {
-    const stores = await this.#scheduler.getAllStores(signal);
+    // A read is repeated until the cluster has been founded.
+    await this.restoreMark(signal);
+    let stores: readonly metapb.Store[] = [];
+    await poll(this.#runtime, { policy: markingPolicy, timeoutMs: markingMs, signal }, async () => {
+      stores = await this.#scheduler.getAllStores(signal);
+      return clusterVersionOf(stores) >= version || reachableVersionOf(stores) < version;
+    });
     if (clusterVersionOf(stores) >= version) return;
     const text = `the backup needs ${versionRefusal(version, stores)}`;
     throw new BackupError('restoreRefused', text, {
