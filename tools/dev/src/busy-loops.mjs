@@ -1,4 +1,4 @@
-// A setup file of vitest for the step `a-busy-machine`: `FLOTILLA_BUSY_LOOPS` threads compete with the tests for the cores. Unlike
+// A setup file of vitest for the check `stuck-calls`: `FLOTILLA_BUSY_LOOPS` threads compete with the tests for the cores. Unlike
 // processes, threads cannot outlive a run that is killed.
 import { Worker } from 'node:worker_threads';
 import { beforeAll } from 'vitest';
