@@ -138,6 +138,7 @@ export class ClusterLook {
     const lostMajority = await findLostMajority(currentEndpoints(link), runtime, signal);
     const asked = own === undefined || signal.aborted ? [] : [own()];
     return judgeHealth({
+      isSeenByNode: true,
       silentScheduler: { address: link.address, lostMajority },
       stores: asked.map((store) => storeConditionOf(store)),
       backups: backupConditionOf(asked),

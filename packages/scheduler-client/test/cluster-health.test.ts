@@ -67,13 +67,52 @@ test('a silent store is named, with the regions that go on without it', () => {
   });
 });
 
+const heardAs = (liveness: string, id: number): StoreCondition => ({ ...up(id, {}, { liveness }), answer: undefined });
+
 test('regions without a majority come before everything else', () => {
-  const stores = [up(1), silent(2), silent(3)];
-  const { headline, findings } = judge(stores, [regionOn(1, 2, 3), regionOn(1, 2, 3)], {
-    silentScheduler: { address: 'host:7400' },
-  });
-  expect(headline).toBe('2 regions cannot be read or written, and 3 more problems');
-  expect(findings[0]?.severity).toBe('trouble');
+  const stores = [up(1), heardAs('disconnected', 2), heardAs('silent', 3)];
+  const { headline, findings } = judge(stores, [regionOn(1, 2, 3), regionOn(1, 2, 3)]);
+  expect(headline).toBe('2 regions cannot be read or written, and 2 more problems');
+  expect(findings.map(({ command }) => command)).toEqual([
+    'flotilla recover --help',
+    'flotilla store remove 2',
+    'flotilla store remove 3',
+  ]);
+});
+
+const lostMajority = { clusterId: 7, answering: ['host-1:7410'], silent: ['host-2:7410', 'host-3:7410'] };
+
+test.each([
+  ['a scheduler without a majority', { address: 'host-1:7410', lostMajority }],
+  ['a silent scheduler of its own', { address: 'host:7400' }],
+])('a node that reaches no other store, and %s, says that it may be cut off', (_name, silentScheduler) => {
+  const stores = [up(1), heardAs('disconnected', 2), heardAs('up', 3)];
+  const health = judge(stores, [regionOn(1, 2, 3)], { silentScheduler, isSeenByNode: true });
+  expect(health.headline).toBe('This node reaches no majority, and may be the one that is cut off');
+  expect(health.findings[0]).toMatchObject({ severity: 'trouble', todo: expect.stringMatching(/another node first/) });
+  expect(JSON.stringify(health)).not.toMatch(/flotilla recover|store remove|cannot be read/);
+});
+
+test('a command that reaches no majority says that its side may be cut off', () => {
+  const health = judge([], [], { silentScheduler: { address: 'host-1:7410', lostMajority } });
+  expect(health.findings.map(findingText)).toEqual([expect.stringMatching(/may be cut off.*another node first/)]);
+  expect(JSON.stringify(health)).not.toContain('flotilla recover');
+});
+
+test('no store is given up while the scheduler hears it, or cannot be asked', () => {
+  const heard = judge([up(1), heardAs('up', 2), heardAs('disconnected', 3)], [regionOn(1, 2, 3)]);
+  expect(heard.headline).toMatch(/^1 region cannot be read or written from here/);
+  expect(heard.findings.flatMap(({ command }) => command ?? [])).toEqual(['flotilla store remove 3']);
+  const unasked = judge([up(1), up(2), heardAs('down', 3)], [], { silentScheduler: { address: 'host:7400' } });
+  expect(JSON.stringify(unasked)).not.toContain('store remove');
+});
+
+test('a cluster that should survive a loss, and would not, is not called well', () => {
+  const tolerance = { mustStay: [{ storeId: 1 }], hasMajorities: true };
+  expect(judge(three, [regionOn(1, 2, 3)], { tolerance }).headline).toBe(
+    'The cluster serves, but tolerates no loss yet',
+  );
+  expect(judge([up(1)], [regionOn(1)], { tolerance }).headline).toBe('The cluster is well');
 });
 
 test('full disks and replicas that differ are told', () => {

@@ -104,7 +104,7 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
         }
         await page.getByRole('link', { name: 'At a glance' }).click();
         await page.getByText(new RegExp(`^Store ${id} at .* does not answer`)).waitFor();
-        await page.getByText(`flotilla store remove ${id}`).waitFor();
+        await page.getByText(/^Start its node again/).waitFor();
         await page.getByText(/^One more lost store/).waitFor();
         await page
           .getByText(new RegExp(`^Tolerates no loss: .*store ${id} does not answer.* Must stay up: store`))

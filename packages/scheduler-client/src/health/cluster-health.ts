@@ -5,11 +5,13 @@ import { boundedClient, clientText } from '@flotilla/runtime';
 import { describeDiskTrouble } from '../disk-trouble.ts';
 import { describeDownLinks } from '../down-links.ts';
 import { describeHotSpot } from '../hot-spot.ts';
-import { describeLostMajority, type LostMajority } from '../remote/lost-majority.ts';
+import type { LostMajority } from '../remote/lost-majority.ts';
+import { lossesSurvivedBy } from '../tolerance/replica-count.ts';
 import { type BackupCondition, backupFindings } from './backup-findings.ts';
 import { damageFindings } from './damage-findings.ts';
 import { counted, type Finding, isProblem } from './finding.ts';
 import type { RegionTally } from './region-tally.ts';
+import { cutOffFinding, regionFindings, schedulerFindings, silentStoreFindings } from './silence-findings.ts';
 
 /** What is known of a store that has not been removed. */
 export interface StoreCondition {
@@ -27,11 +29,18 @@ export interface StoreCondition {
 
 /** The facts from which a cluster's health is judged. Those that are absent could not be found out. */
 export interface ClusterCondition {
+  /** Whether a node of the cluster has gathered the facts, and not a command. */
+  readonly isSeenByNode?: boolean | undefined;
   /** Set if the scheduler does not answer, with `lostMajority` if the reason is that at most half of its members do. */
   readonly silentScheduler?: { readonly address: string; readonly lostMajority?: LostMajority | undefined } | undefined;
   readonly stores: readonly StoreCondition[];
   readonly tally?: RegionTally | undefined;
-  readonly tolerance?: { readonly mustStay: readonly { readonly storeId?: number | null | undefined }[] } | undefined;
+  readonly tolerance?:
+    | {
+        readonly mustStay: readonly { readonly storeId?: number | null | undefined }[];
+        readonly hasMajorities?: boolean | undefined;
+      }
+    | undefined;
   readonly wantedReplicas?: number | undefined;
   readonly backups?: BackupCondition | undefined;
   /** Unix time in milliseconds. */
@@ -56,16 +65,22 @@ const longLockWaitMs = 5_000;
 const order = ['trouble', 'warning', 'note'] as const;
 
 /** Says in plain sentences whether a cluster is well, what is wrong, and what to do. Without `keyText`, no finding names a key. */
-export function judgeHealth(condition: ClusterCondition, keyText?: KeyText): Health {
+export function judgeHealth(facts: ClusterCondition, keyText?: KeyText): Health {
+  const cutOff = cutOffFinding(facts);
+  // Whoever may be cut off does not know how the regions fare on the other side.
+  const condition = cutOff === undefined ? facts : { ...facts, tally: undefined };
   const { backups, nowMs, stores } = condition;
   // Nobody should be told to start a store again that its node has given up.
   const replaced = stores.map(({ answer }) => answer?.damage?.storeRenewal?.formerStoreId);
+  const kept = stores.filter(({ store }) => !replaced.includes(store.id));
+  const silences = kept.flatMap((store) => silentStoreFindings(store, condition));
   const weakening = weakeningOf(condition);
   const findings = [
     ...regionFindings(condition),
-    ...schedulerFindings(condition),
+    ...(cutOff === undefined ? schedulerFindings(condition) : [cutOff]),
     ...stores.flatMap(({ answer, store }) => (answer?.damage ? damageFindings(store.id, answer.damage, nowMs) : [])),
-    ...stores.filter(({ store }) => !replaced.includes(store.id)).flatMap(storeFindings),
+    ...silences,
+    ...kept.flatMap(storeFindings),
     ...diskFindings(condition),
     ...cpuFindings(condition),
     ...linkFindings(condition),
@@ -77,59 +92,22 @@ export function judgeHealth(condition: ClusterCondition, keyText?: KeyText): Hea
     ...(backups === undefined ? [] : backupFindings(backups)),
     ...(weakening === undefined ? [] : [weakening]),
   ].sort((a, b) => order.indexOf(a.severity) - order.indexOf(b.severity));
-  const wrong = findings.filter(isProblem);
-  const isWell = wrong.length === 0;
-  return { isWell, headline: isWell ? 'The cluster is well' : headlineOf(wrong, weakening), findings };
-}
-
-function headlineOf(wrong: readonly Finding[], weakening: Finding | undefined): string {
-  const [first] = wrong;
-  // The weakening follows from a silent store, and is no further problem.
-  const others = wrong.slice(1).filter((finding) => finding !== weakening).length;
-  return `${first?.what}${others === 0 ? '' : `, and ${counted(others, 'more problem')}`}`;
-}
-
-function regionFindings({ tally }: ClusterCondition): Finding[] {
-  if (tally === undefined || tally.withoutMajority === 0) return [];
-  return [
-    {
-      kind: 'regionsWithoutMajority',
-      severity: 'trouble',
-      what: `${counted(tally.withoutMajority, 'region')} cannot be read or written`,
-      todo: 'There is no majority of replicas. Start the stores that do not answer; nothing is lost as long as their disks are there. If the disks are gone for good, make a new cluster from what is left:',
-      command: 'flotilla recover --help',
-    },
-  ];
-}
-
-function schedulerFindings({ silentScheduler }: ClusterCondition): Finding[] {
-  if (silentScheduler === undefined) return [];
-  const { address, lostMajority } = silentScheduler;
-  const kind = 'schedulerSilent';
-  if (lostMajority !== undefined) return [{ kind, severity: 'trouble', ...describeLostMajority(lostMajority) }];
-  return [
-    {
-      kind,
-      severity: 'warning',
-      what: `The scheduler at ${address} does not answer`,
-      todo: 'Start it again, or a majority of the nodes that run it. Meanwhile regions with a majority take reads and writes; no region is split or moved, and transactions wait for timestamps.',
-    },
-  ];
+  const [worst, ...others] = findings.filter(isProblem);
+  if (worst === undefined) {
+    const fragility = fragilityOf(condition);
+    if (fragility === undefined) return { isWell: true, headline: 'The cluster is well', findings };
+    return { isWell: true, headline: fragility.what, findings: [fragility, ...findings] };
+  }
+  // What follows from another finding is no further problem.
+  const consequences = cutOff === undefined ? [weakening] : silences;
+  const further = others.filter((finding) => !consequences.includes(finding)).length;
+  const headline = `${worst.what}${further === 0 ? '' : `, and ${counted(further, 'more problem')}`}`;
+  return { isWell: false, headline, findings };
 }
 
 function storeFindings({ answer, info, store }: StoreCondition): Finding[] {
+  if (answer === undefined) return [];
   const name = `Store ${store.id} at ${store.address || 'an unknown address'}`;
-  if (answer === undefined) {
-    return [
-      {
-        kind: 'storeSilent',
-        severity: 'warning',
-        what: `${name} does not answer`,
-        todo: 'Start its node again, or look at its machine and its network. If it is lost for good, take it out of the cluster:',
-        command: `flotilla store remove ${store.id}`,
-      },
-    ];
-  }
   const findings: Finding[] = [];
   if (store.state === metapb.StoreState.Offline) {
     const left = info === undefined ? '' : `: ${counted(info.regionCount, 'replica')} still to be moved`;
@@ -281,6 +259,22 @@ function weakeningOf({ tally, tolerance }: ClusterCondition): Finding | undefine
     severity: 'warning',
     what: 'One more lost store could stop reads and writes',
     todo: 'They go on with a bare majority. Before you stop or upgrade another node, ask:',
+    command: 'flotilla store safe-to-stop ID',
+  };
+}
+
+/** A cluster that is built to survive a loss, and would not although nothing is wrong, as after a restart. That ends by itself. */
+function fragilityOf({ stores, tolerance, wantedReplicas = 0 }: ClusterCondition): Finding | undefined {
+  const needsStore = tolerance?.mustStay.some(({ storeId }) => typeof storeId === 'number') === true;
+  if (!needsStore || lossesSurvivedBy(Math.min(stores.length, wantedReplicas)) < 1) return undefined;
+  return {
+    kind: 'noLossTolerated',
+    severity: 'note',
+    what:
+      tolerance?.hasMajorities === false
+        ? 'The cluster waits for an election, or for replicas that catch up'
+        : 'The cluster serves, but tolerates no loss yet',
+    todo: 'Before you stop or upgrade a node, ask:',
     command: 'flotilla store safe-to-stop ID',
   };
 }

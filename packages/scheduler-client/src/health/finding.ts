@@ -5,6 +5,7 @@ export type FindingKind =
   | 'storeSilent'
   | 'storeLeaving'
   | 'bareMajority'
+  | 'noLossTolerated'
   | 'tooFewReplicas'
   | 'replicasCatchingUp'
   | 'replicasDiffer'

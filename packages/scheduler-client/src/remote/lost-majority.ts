@@ -165,9 +165,17 @@ export function describeLostMajority({ answering, silent }: LostMajority): {
 } {
   const count = `${answering.length} of ${answering.length + silent.length}`;
   return {
-    what: `The scheduler has no majority: ${count} members ${answering.length === 1 ? 'answers' : 'answer'}`,
-    todo:
-      `Start the ${silent.length === 1 ? 'node' : 'nodes'} at ${silent.join(' and ')} again with the same data, and nothing is lost. If those data are gone ` +
-      'for good, stop all nodes, and make a new cluster from the directories that are left: flotilla recover --data-dir DIR',
+    what: `The scheduler has no majority from here: ${count} members ${answering.length === 1 ? 'answers' : 'answer'}`,
+    todo: adviceWithoutMajority(silent),
   };
+}
+
+/** The next step for one who does not reach the `silent` addresses. They may be serving, so it names no command that gives them up. */
+export function adviceWithoutMajority(silent: readonly string[]): string {
+  const nodes = `${silent.length === 1 ? 'node' : 'nodes'} at ${silent.join(' and ')}`;
+  return (
+    `This side may be cut off while the ${nodes} ${silent.length === 1 ? 'goes' : 'go'} on. Look from another node first, with its console or ` +
+    'with flotilla status on its machine. Start what is really down again with the same data, and nothing is lost. For data that are gone ' +
+    'for good, see "Quorum loss" in docs/recovery.md.'
+  );
 }
