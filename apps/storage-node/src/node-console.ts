@@ -3,7 +3,7 @@ import { type Console, type ConsoleCluster, copyHistories, createConsole, StoreH
 import type { schedulerpb } from '@flotilla/protocol';
 import { hostOf, isLoopback, type Runtime } from '@flotilla/runtime';
 import { findLostMajority, OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
-import { createLocalStore, defaultServerConfig, troublesOf } from '@flotilla/server';
+import { admissionControllerOf, createLocalStore, defaultServerConfig, troublesOf } from '@flotilla/server';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { ClusterLook } from './cluster-look.ts';
 import type { StorageNodeConfig } from './config.ts';
@@ -60,7 +60,11 @@ export class NodeConsole {
     const { runtime, cleanup } = this.#parts;
     // It uses the store and the scheduler, and so ends before them.
     cleanup.push('the console', () => this.pages.close());
-    history.follow(store, damage, () => troublesOf(store, runtime, transactions));
+    const metrics = () => {
+      const { reads = 0, writes = 0 } = admissionControllerOf(store)?.ledger.userTraffic ?? {};
+      return { ...store.metrics(), reads, writes };
+    };
+    history.follow({ metrics }, damage, () => troublesOf(store, runtime, transactions));
     const stopCopying = copyHistories({ history, runtime, schedulerClient: link.client, storeId: store.storeId });
     cleanup.push("the copies of other stores' histories", stopCopying);
     this.#cluster = {

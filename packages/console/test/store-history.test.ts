@@ -22,7 +22,13 @@ beforeEach(async () => {
 });
 
 const store = {
-  metrics: () => ({ proposeToApply: writes.summary(), readLatency: reads.summary(), inconsistencies: 2 }) as never,
+  metrics: () => ({
+    proposeToApply: writes.summary(),
+    readLatency: reads.summary(),
+    inconsistencies: 2,
+    writes: writes.count / 2,
+    reads: reads.count,
+  }),
 };
 const everything = flotillapb.StoreHistoryRequest.create({ sinceMs: 0, maxHeatRegions: 10 });
 
@@ -47,7 +53,7 @@ test('remembers what was done in each ten seconds, and how long it took', async 
   await world.advance(10_000);
   const { traffic, inconsistencies } = history.read(everything);
   expect(traffic.map((sample) => [sample.writes, sample.reads])).toEqual([
-    [100, 0],
+    [50, 0],
     [0, 30],
   ]);
   expect(percentileMs(traffic[0]?.writeDelays ?? [], 0.5)).toBeCloseTo(2, 0);

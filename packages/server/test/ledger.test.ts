@@ -1,4 +1,4 @@
-import { coordinationpb, etcdserverpb, flotillapb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
+import { coordinationpb, etcdserverpb, flotillapb, kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd, snapshotHoldPrefix } from '@flotilla/region';
 import { type ClientInfo, SimulatedWorld, silentLogger, unknownClient } from '@flotilla/runtime';
 import { AccessList, Audit, type Grant, Rights } from '@flotilla/security';
@@ -262,4 +262,32 @@ test("the keys of etcd's requests are found without decoding, and cut-off reques
   for (let length = 0; length < 10; length += 1) {
     expect(keyOfEtcdRequest(bytes.subarray(0, length), true)?.length ?? 0).toBe(0);
   }
+});
+
+test("a user's write counts once, however many requests it takes and however often it is tried", () => {
+  const { ledger, put } = open();
+  const book = (method: { readonly path: string }, request: object, answer: object = {}, client = billing) =>
+    ledger.book(client, kindOf(method), request, answer, 0);
+  const [key, value] = [entry('orders', 'k'), Buffer.alloc(1)];
+  const row = Buffer.concat([indexRowsPrefix('orders'), value]);
+  const mutations = [
+    { op: kvrpcpb.Op.Put, key, value },
+    { op: kvrpcpb.Op.Put, key: row, value },
+    { op: kvrpcpb.Op.Lock, key: entry('orders', 'only read'), value },
+  ];
+  book(Transactions.kvWriteEntry, { key, value }, { regionError: {} });
+  book(Transactions.kvWriteEntry, { key, value }, { needsTransaction: true });
+  book(Transactions.kvPessimisticLock, { keys: [key] }, { values: [] });
+  book(TinyKv.kvPrewrite, { mutations }, { errors: [{}] });
+  book(TinyKv.kvPrewrite, { mutations }, { errors: [] });
+  book(TinyKv.kvCommit, { keys: [key, row] });
+  book(TinyKv.kvCheckTxnStatus, { primaryKey: key });
+  book(TinyKv.rawPut, { key, value }, {}, named('flotilla-node'));
+  book(TinyKv.rawPut, { key: Buffer.concat([Buffer.from(snapshotHoldPrefix), value]), value });
+  expect(ledger.userTraffic).toMatchObject({ writes: 1, reads: 0 });
+  put('orders');
+  book(flotillapb.RawBatch.rawBatchWrite, { writes: mutations });
+  book(TinyKv.kvGet, { key }, { value });
+  book(TinyKv.kvScan, { startKey: key }, { pairs: [] });
+  expect(ledger.userTraffic).toMatchObject({ writes: 5, reads: 2 });
 });

@@ -4,11 +4,11 @@ import type { Runtime } from '@flotilla/runtime';
 import { busiest, HeatCounter } from './heat-counter.ts';
 import { HistoryCopies, type Samples } from './history-copies.ts';
 import { HistoryFile } from './history-file.ts';
-import { TrafficCounter } from './traffic-counter.ts';
+import { TrafficCounter, type TrafficStats } from './traffic-counter.ts';
 
 /** The part of a store that its history reads. */
 export interface RememberedStore {
-  metrics(): StoreMetricsSnapshot;
+  metrics(): TrafficStats & Pick<StoreMetricsSnapshot, 'inconsistencies'>;
 }
 
 /** The options of a {@link StoreHistory}. */

@@ -2,7 +2,11 @@ import { flotillapb } from '@flotilla/protocol';
 import type { LatencySummary, StoreMetricsSnapshot } from '@flotilla/raftstore';
 
 /** The stats of a store that its traffic is read from. */
-export type TrafficStats = Pick<StoreMetricsSnapshot, 'proposeToApply' | 'readLatency'>;
+export interface TrafficStats extends Pick<StoreMetricsSnapshot, 'proposeToApply' | 'readLatency'> {
+  /** What users have written and read. The histograms count raft's entries and the store's own reads, which are more. */
+  readonly writes: number;
+  readonly reads: number;
+}
 
 /** Turns a store's cumulative counters into the differences between samples. */
 export class TrafficCounter {
@@ -24,8 +28,8 @@ export class TrafficCounter {
     return flotillapb.TrafficSample.create({
       atMs,
       intervalMs,
-      writes: stats.proposeToApply.count - last.proposeToApply.count,
-      reads: stats.readLatency.count - last.readLatency.count,
+      writes: stats.writes - last.writes,
+      reads: stats.reads - last.reads,
       writeDelays: newDelays(last.proposeToApply, stats.proposeToApply),
       readDelays: newDelays(last.readLatency, stats.readLatency),
     });

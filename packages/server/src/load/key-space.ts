@@ -32,8 +32,12 @@ export function plainSpace(kind: Area | 'other'): flotillapb.LoadSpace {
 /** The most collections and indexes of one second. A busy one is among the first that are met, and the rest count as `other`. */
 export const mostSpaces = 1_024;
 
-/** Clients keep old versions for their snapshots by raw keys that no user has chosen. */
 const holdPrefix = Buffer.from(snapshotHoldPrefix);
+
+/** Clients keep old versions for their snapshots by raw keys that no user has chosen. */
+export function isSnapshotHold(rawKey: Uint8Array): boolean {
+  return beginsWith(rawKey, holdPrefix);
+}
 
 /** The accounts of one second. Finding one makes no object. */
 export class SpaceAccounts {
@@ -43,7 +47,7 @@ export class SpaceAccounts {
   #latest: SpaceAccount | undefined;
 
   of(area: Area, key: Uint8Array): SpaceAccount {
-    if (area !== 'transactional') return this.#plainOf(area === 'raw' && beginsWith(key, holdPrefix) ? 'upkeep' : area);
+    if (area !== 'transactional') return this.#plainOf(area === 'raw' && isSnapshotHold(key) ? 'upkeep' : area);
     if (this.#latest !== undefined && beginsWith(key, this.#latest.prefix)) return this.#latest;
     const length = ownerPrefixLength(key);
     if (length === 0) return this.#plainOf(area);
@@ -82,7 +86,7 @@ export class SpaceAccounts {
 }
 
 /** From the end, where the prefixes of two collections differ. */
-function beginsWith(key: Uint8Array, prefix: Uint8Array): boolean {
+export function beginsWith(key: Uint8Array, prefix: Uint8Array): boolean {
   for (let at = prefix.length - 1; at >= 0; at -= 1) if (key[at] !== prefix[at]) return false;
   return true;
 }

@@ -10,6 +10,7 @@ import { KeySketch, keptKey } from './key-sketch.ts';
 import { sumOfSeconds } from './load-report.ts';
 import { LoadTotals, type SpaceTotal } from './load-totals.ts';
 import { Second } from './second.ts';
+import { UserTraffic } from './user-traffic.ts';
 
 const secondMs = 1_000;
 const mostKeysOfSecond = 32;
@@ -23,6 +24,7 @@ export const refusal: object = Object.freeze({});
 
 /** The accounts of one store. */
 export class Ledger {
+  readonly userTraffic = new UserTraffic();
   readonly #clock: Clock;
   readonly #openedMs: number;
   /** The seconds before the current one in which a call has ended, the oldest first. */
@@ -84,6 +86,8 @@ export class Ledger {
       this.#booking.begin(second, second.accountOf(client), kind.area, isRefused ? 'refused' : work, timeMs, calls);
       kind.tell(this.#booking, request as never, (isRefused ? undefined : answer) as never);
       this.#booking.end();
+      if (!isRefused && answer !== undefined)
+        this.userTraffic.note(client, kind, work === 'write', request, answer, calls);
     }
     if (!isSlow) return;
     const first = firstKeyOf(kind, request);
