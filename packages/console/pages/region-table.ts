@@ -1,3 +1,4 @@
+import { withLostReplicas } from '../src/api/lost-replicas.ts';
 import type { RegionRow, Regions } from '../src/api/regions.ts';
 
 /** All regions as a page has them. */
@@ -20,12 +21,9 @@ export function mergeRegions(change: Regions, before: RegionTable | undefined): 
   };
 }
 
-/** The rows with each replica on a silent store marked as missing: a leader itself reports that only after many minutes. */
+/** The rows with each replica on a silent store marked as missing. */
 export function rowsWithLosses({ rows, silentStores }: RegionTable): readonly RegionRow[] {
-  return rows.map((row) => {
-    const lost = silentStores.filter((store) => store in row.replicas).map((store) => [store, 'missing']);
-    return lost.length === 0 ? row : { ...row, replicas: { ...row.replicas, ...Object.fromEntries(lost) } };
-  });
+  return rows.map((row) => withLostReplicas(row, silentStores));
 }
 
 /** Whether a region has an operator, no leader, or a replica that is not a healthy voter. */

@@ -4,11 +4,14 @@ import type { Queues } from './api/queues.ts';
 import type { Decisions } from './api/regions.ts';
 import type { ClusterAccess } from './cluster/cluster-access.ts';
 import { RegionWatch } from './cluster/region-watch.ts';
+import { StoreWatch } from './cluster/store-watch.ts';
 import { readCoordination } from './coordination/coordination-reader.ts';
 import { readDecisions, readSettings } from './decision/decision-reader.ts';
 import { GlanceReader } from './glance/glance-reader.ts';
+import { TrafficSeries } from './glance/traffic-series.ts';
 import { HeatMap, type HeatPicture, heatNews } from './heat/heat-map.ts';
 import { HeatMemory } from './heat/heat-memory.ts';
+import { trafficIntervalMs, trafficKeptMs } from './history/store-history.ts';
 import { readRegionDetail } from './region/region-detail.ts';
 import { type RegionMatrix, RegionMatrixMaker, regionNews } from './region/region-matrix.ts';
 import type { Topic } from './topic.ts';
@@ -27,11 +30,13 @@ export interface TopicOptions {
 /** Creates all topics of a cluster. */
 export function createTopics(access: ClusterAccess, { nowMs, letOthers, playground }: TopicOptions): FindTopic {
   const regions = new RegionWatch(access, nowMs);
-  const glance = new GlanceReader(access, regions, nowMs);
+  const traffic = new TrafficSeries({ intervalMs: trafficIntervalMs, keptMs: trafficKeptMs });
+  const stores = new StoreWatch(access, nowMs, (samples) => traffic.add(samples));
+  const glance = new GlanceReader({ access, regions, stores, traffic });
   const topics = new Map<string, Topic>([
-    ['glance', { intervalMs: () => glance.intervalMs, read: () => glance.glance() }],
-    ['traffic', { intervalMs: () => Math.max(5_000, glance.intervalMs), read: () => glance.traffic() }],
-    ['regions', matrixTopic(regions, letOthers)],
+    ['glance', { intervalMs: () => stores.intervalMs, read: () => glance.glance() }],
+    ['traffic', { intervalMs: () => Math.max(5_000, stores.intervalMs), read: () => glance.traffic() }],
+    ['regions', matrixTopic(regions, stores, letOthers)],
     ['heat', heatTopic(access, regions, nowMs)],
     ['coordination', { intervalMs: () => 2_000, read: async () => readCoordination(access.coordinator, nowMs()) }],
     [
@@ -49,7 +54,10 @@ export function createTopics(access: ClusterAccess, { nowMs, letOthers, playgrou
   return (name) => {
     const regionId = /^region:([1-9]\d{0,14})$/.exec(name)?.[1];
     if (regionId === undefined) return topics.get(name);
-    return { intervalMs: () => 3_000, read: async () => readRegionDetail(await access.operators(), Number(regionId)) };
+    return {
+      intervalMs: () => 3_000,
+      read: async () => readRegionDetail(await access.operators(), Number(regionId), await stores.silentIds()),
+    };
   };
 }
 
@@ -71,17 +79,15 @@ function decisionTopic(access: ClusterAccess, nowMs: () => number): Topic {
 }
 
 /** All regions at first, then what has changed of them. */
-function matrixTopic(regions: RegionWatch, letOthers: () => Promise<void>): Topic {
+function matrixTopic(regions: RegionWatch, stores: StoreWatch, letOthers: () => Promise<void>): Topic {
   const maker = new RegionMatrixMaker(letOthers);
   let latest: { readonly atMs: number; readonly matrix: RegionMatrix } | undefined;
   return {
     intervalMs: () => 2_000,
     read: async () => {
-      const known = await regions.read('rows');
-      if (latest?.atMs === known.atMs) return latest.matrix;
-      const matrix = await maker.make(known);
-      latest = { atMs: known.atMs, matrix };
-      return matrix;
+      const [known, silentStores] = await Promise.all([regions.read('rows'), stores.silentIds()]);
+      if (latest?.atMs !== known.atMs) latest = { atMs: known.atMs, matrix: await maker.make(known) };
+      return { ...latest.matrix, silentStores };
     },
     tell: (matrix, before) => regionNews(matrix as RegionMatrix, before as RegionMatrix | undefined),
   };

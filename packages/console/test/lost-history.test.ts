@@ -2,7 +2,9 @@ import { flotillapb, metapb } from '@flotilla/protocol';
 import { expect, test } from 'vitest';
 import type { ClusterAccess } from '../src/cluster/cluster-access.ts';
 import type { RegionWatch } from '../src/cluster/region-watch.ts';
+import { StoreWatch } from '../src/cluster/store-watch.ts';
 import { GlanceReader } from '../src/glance/glance-reader.ts';
+import { TrafficSeries } from '../src/glance/traffic-series.ts';
 import { HistoryCopies } from '../src/history/history-copies.ts';
 
 /** Samples of so many writes a second, at the given seconds. */
@@ -32,7 +34,13 @@ async function writesWith(
     ],
   } as unknown as ClusterAccess;
   const regions = { read: async () => ({ regions: [], maxReplicas: 3 }) } as unknown as RegionWatch;
-  const reader = new GlanceReader(access, regions, () => 70_000);
+  const traffic = new TrafficSeries({ intervalMs: 10_000, keptMs: 3_600_000 });
+  const stores = new StoreWatch(
+    access,
+    () => 70_000,
+    (taken) => traffic.add(taken),
+  );
+  const reader = new GlanceReader({ access, regions, stores, traffic });
   // A second look must not count a copy again.
   await reader.glance();
   await reader.glance();

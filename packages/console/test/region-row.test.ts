@@ -25,10 +25,10 @@ test('says what each replica is', () => {
 
 test('tells what has changed, and nothing when nothing has', async () => {
   const maker = new RegionMatrixMaker(async () => {});
-  let seen = await maker.make({ regions: [info(1, [1, 2]), info(2, [1, 2])], storeIds: [1, 2], silentStoreIds: [] });
+  let seen = await maker.make({ regions: [info(1, [1, 2]), info(2, [1, 2])], storeIds: [1, 2] });
   expect(regionNews(seen, undefined)).toMatchObject({ order: [1, 2], stores: [1, 2], rows: [{ id: 1 }, { id: 2 }] });
   const next = async (storeIds: readonly number[], ...regions: flotillapb.RegionInfo[]) => {
-    const matrix = await maker.make({ regions, storeIds, silentStoreIds: [] });
+    const matrix = await maker.make({ regions, storeIds });
     const news = regionNews(matrix, seen);
     seen = matrix;
     return news;
@@ -43,13 +43,14 @@ test('tells what has changed, and nothing when nothing has', async () => {
 test('shows the replicas of a store as missing for as long as the store is silent', async () => {
   const maker = new RegionMatrixMaker(async () => {});
   const cluster = { regions: [info(1, [1, 2]), info(2, [1])], storeIds: [1, 2] };
-  const lost = await maker.make({ ...cluster, silentStoreIds: [2] });
+  const matrix = await maker.make(cluster);
+  const lost = { ...matrix, silentStores: [2] };
   const table = mergeRegions(regionNews(lost, undefined)!, undefined);
   expect(rowsWithLosses(table).map(({ replicas }) => replicas)).toEqual([
     { 1: 'leader', 2: 'missing' },
     { 1: 'leader' },
   ]);
-  const news = regionNews(await maker.make({ ...cluster, silentStoreIds: [] }), lost);
+  const news = regionNews({ ...matrix, silentStores: [] }, lost);
   expect(news).toEqual({ silentStores: [], rows: [] });
   expect(rowsWithLosses(mergeRegions(news!, table))[0]?.replicas).toEqual({ 1: 'leader', 2: 'voter' });
 });

@@ -33,7 +33,7 @@ export interface StoreGlance {
   readonly release?: string | undefined;
   /** `up`, `silent`, `leaving` or `gone`. */
   readonly state: 'up' | 'silent' | 'leaving' | 'gone';
-  /** The time since the store's last heartbeat; `null` when the scheduler has had none since it started. */
+  /** The time since a silent store was last heard of, or since another store's last heartbeat; `null` where that is not known. */
   readonly silentMs: number | null;
   readonly regions: number;
   readonly leaders: number;
@@ -42,7 +42,7 @@ export interface StoreGlance {
   /** The capacity of the store's disk; 0 when the store does not report it. */
   readonly diskBytes: number;
   readonly diskFreeBytes: number;
-  /** Requests a second in its last sample. */
+  /** The writes and reads of programs in its last sample, counted as in {@link Traffic}. */
   readonly writesPerSecond: number;
   readonly readsPerSecond: number;
   readonly startedAtMs: number;
@@ -120,8 +120,9 @@ export interface Traffic {
   readonly intervalSeconds: number;
   /** The end of each point. */
   readonly atMs: readonly number[];
-  /** Writes per second; `null` where no store has a sample, or where the samples of a lost store are missing. */
+  /** The keys that programs put or delete in a second; `null` where no store has a sample, or where the samples of a lost store are missing. */
   readonly writesPerSecond: readonly (number | null)[];
+  /** Their gets, and the pages of their scans and queries. */
   readonly readsPerSecond: readonly (number | null)[];
   /** The median and the 99th percentile of latency; `null` where there were no requests. */
   readonly writeP50Ms: readonly (number | null)[];

@@ -15,7 +15,7 @@ export interface RegionRow {
   readonly replicas: Readonly<Record<string, ReplicaState>>;
   /** The approximate size of keys and values. */
   readonly bytes: number;
-  /** Keys written and read a second, by its leader's last report. */
+  /** Stored records written and read a second, by its leader's last report. Locks, versions and the rows of indexes count too. */
   readonly writesPerSecond: number;
   readonly readsPerSecond: number;
   /** The scheduler's current work on the region; empty when there is none. */
@@ -28,7 +28,7 @@ export interface Regions {
   readonly order?: readonly number[];
   /** The ids of the stores that have replicas; left out of an event when they are unchanged. */
   readonly stores?: readonly number[];
-  /** The ids of the stores whose heartbeats the scheduler misses; left out of an event when they are unchanged. */
+  /** The ids of the stores that do not answer this node; left out of an event when they are unchanged. */
   readonly silentStores?: readonly number[];
   readonly rows: readonly RegionRow[];
 }

@@ -9,14 +9,10 @@ export interface RegionSnapshot {
   readonly regions: readonly flotillapb.RegionInfo[];
   /** The ids of all stores, ascending. */
   readonly storeIds: readonly number[];
-  /** The ids of the stores whose heartbeats the scheduler misses. */
-  readonly silentStoreIds: readonly number[];
   /** Replicas that a region is to have. */
   readonly maxReplicas: number;
 }
 
-/** The scheduler's verdicts on a store that has sent no heartbeat for too long. */
-const missed: ReadonlySet<string> = new Set(['disconnected', 'unhealthy', 'down']);
 const leastIntervalMs = 2_000;
 /**
  * How old a snapshot may be for each of its regions, since each changed one costs some microseconds here and at the scheduler. Ten thousand are
@@ -62,7 +58,6 @@ export class RegionWatch {
       atMs: this.#nowMs(),
       regions,
       storeIds: present.map(({ store }) => store?.id ?? 0),
-      silentStoreIds: present.filter(({ liveness }) => missed.has(liveness)).map(({ store }) => store?.id ?? 0),
       maxReplicas,
     };
     return this.#snapshot;

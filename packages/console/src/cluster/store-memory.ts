@@ -4,10 +4,8 @@ import { askCopies, askHistory, type HistoryCall } from './history-reader.ts';
 
 /** The last known history of a store. */
 export interface RememberedStore {
-  /** Why the last request to the store failed; `undefined` when it succeeded. */
-  readonly refusal: string | undefined;
-  /** Since when requests to the store have failed, as Unix time in milliseconds. */
-  readonly silentSinceMs?: number | undefined;
+  /** Whether the last request to the store has got no answer. */
+  readonly isSilent: boolean;
   /** Its newest sample. */
   readonly latest: flotillapb.TrafficSample | undefined;
   readonly inconsistencies: number;
@@ -20,7 +18,7 @@ export interface RememberedStore {
   readonly overload?: flotillapb.Overload | undefined;
 }
 
-const nothing: RememberedStore = { refusal: undefined, latest: undefined, inconsistencies: 0 };
+const nothing: RememberedStore = { isSilent: false, latest: undefined, inconsistencies: 0 };
 /** A store that is well answers within this time. */
 const answerTimeoutMs = 1_500;
 
@@ -31,7 +29,6 @@ export class StoreMemory {
   readonly #stores = new Map<number, RememberedStore>();
   /** Removed stores whose copies were read: those have no new samples. */
   readonly #removed = new Set<number>();
-  #askedAtMs = 0;
 
   /** @param onTraffic Called once with each sample of each store. */
   constructor(access: ClusterAccess, onTraffic: (samples: readonly flotillapb.TrafficSample[]) => void) {
@@ -39,20 +36,15 @@ export class StoreMemory {
     this.#onTraffic = onTraffic;
   }
 
-  /** The last known history of each store, by store id. */
-  get stores(): ReadonlyMap<number, RememberedStore> {
-    return this.#stores;
-  }
-
-  /** When the stores were asked last, as Unix time in milliseconds; 0 for never. */
-  get askedAtMs(): number {
-    return this.#askedAtMs;
+  /** The last known history of a store. */
+  of(storeId: number): RememberedStore {
+    return this.#stores.get(storeId) ?? nothing;
   }
 
   /** Asks `storeIds` at once, and forgets all others. The past of `removedIds` comes from copies. */
-  async refresh(storeIds: readonly number[], removedIds: readonly number[], nowMs: number): Promise<void> {
-    await Promise.all(storeIds.map((storeId) => this.#ask(storeId, nowMs)));
-    const living = storeIds.filter((storeId) => this.#stores.get(storeId)?.refusal === undefined);
+  async refresh(storeIds: readonly number[], removedIds: readonly number[]): Promise<void> {
+    await Promise.all(storeIds.map((storeId) => this.#ask(storeId)));
+    const living = storeIds.filter((storeId) => !this.of(storeId).isSilent);
     const lost = [
       ...storeIds.filter((id) => !living.includes(id)),
       ...removedIds.filter((id) => !this.#removed.has(id)),
@@ -61,7 +53,6 @@ export class StoreMemory {
     for (const storeId of removedIds) this.#removed.add(storeId);
     const present = new Set(storeIds);
     for (const storeId of this.#stores.keys()) if (!present.has(storeId)) this.#stores.delete(storeId);
-    this.#askedAtMs = nowMs;
   }
 
   get #call(): HistoryCall {
@@ -74,20 +65,20 @@ export class StoreMemory {
 
   async #askCopies(copyOf: number, living: readonly number[]): Promise<void> {
     const { traffic } = await askCopies(this.#access, { ...this.#requestOf(copyOf), copyOf }, living, this.#call);
-    const known = this.#stores.get(copyOf) ?? nothing;
+    const known = this.of(copyOf);
     this.#onTraffic(traffic);
     this.#stores.set(copyOf, { ...known, latest: traffic.at(-1) ?? known.latest });
   }
 
-  async #ask(storeId: number, nowMs: number): Promise<void> {
+  async #ask(storeId: number): Promise<void> {
     const outcome = await askHistory(this.#access, storeId, this.#requestOf(storeId), this.#call);
-    const known = this.#stores.get(storeId) ?? nothing;
+    const known = this.of(storeId);
     if (outcome.type === 'answered') {
       const { cpuShortage, damage, diskTrouble, links, lockWait, overload, traffic, inconsistencies } =
         outcome.response;
       this.#onTraffic(traffic);
       this.#stores.set(storeId, {
-        refusal: undefined,
+        isSilent: false,
         latest: traffic.at(-1) ?? known.latest,
         inconsistencies,
         damage,
@@ -99,13 +90,7 @@ export class StoreMemory {
       });
       return;
     }
-    const { cause } = outcome;
-    const reason = Error.isError(cause) ? cause.message : String(cause);
     // A store that refuses the request is alive.
-    const silence =
-      outcome.type === 'refused'
-        ? { refusal: undefined, silentSinceMs: undefined }
-        : { refusal: reason, silentSinceMs: known.silentSinceMs ?? nowMs };
-    this.#stores.set(storeId, { ...known, ...silence });
+    this.#stores.set(storeId, { ...known, isSilent: outcome.type !== 'refused' });
   }
 }

@@ -13,66 +13,53 @@ import {
 import type { ArchiveGlance, Glance, StoreGlance, ToleranceGlance, Traffic, VersionGlance } from '../api/glance.ts';
 import type { ClusterAccess, ConsoleCluster } from '../cluster/cluster-access.ts';
 import type { RegionSnapshot, RegionWatch } from '../cluster/region-watch.ts';
-import { type RememberedStore, StoreMemory } from '../cluster/store-memory.ts';
-import { trafficIntervalMs, trafficKeptMs } from '../history/store-history.ts';
+import type { StoreWatch, WatchedStore } from '../cluster/store-watch.ts';
+import { trafficIntervalMs } from '../history/store-history.ts';
 import { RegionSums } from './region-sums.ts';
-import { perSecond, TrafficSeries, type UnknownTime } from './traffic-series.ts';
+import { perSecond, type TrafficSeries, type UnknownTime } from './traffic-series.ts';
 
 type Verdict = Awaited<ReturnType<NonNullable<ConsoleCluster['verdict']>>>;
 
-const leastIntervalMs = 2_000;
-const intervalPerStoreMs = 200;
+/** The sources of the page "At a glance". `traffic` gets the samples that `stores` fetches. */
+export interface GlanceSources {
+  readonly access: ClusterAccess;
+  readonly regions: RegionWatch;
+  readonly stores: StoreWatch;
+  readonly traffic: TrafficSeries;
+}
 
 /** Combines the reports of scheduler and stores for the page "At a glance". */
 export class GlanceReader {
-  readonly #access: ClusterAccess;
-  readonly #regions: RegionWatch;
-  readonly #memory: StoreMemory;
-  readonly #nowMs: () => number;
-  readonly #traffic = new TrafficSeries({ intervalMs: trafficIntervalMs, keptMs: trafficKeptMs });
+  readonly #sources: GlanceSources;
   readonly #sums = new RegionSums();
-  #stores: readonly flotillapb.StoreInfo[] = [];
   #lastRegions: RegionSnapshot | undefined;
   /** The states of the stores when the tolerance was last asked for. */
   #judgedStates = '';
-  #asking: Promise<string | undefined> | undefined;
 
-  constructor(access: ClusterAccess, regions: RegionWatch, nowMs: () => number) {
-    this.#access = access;
-    this.#regions = regions;
-    this.#memory = new StoreMemory(access, (samples) => this.#traffic.add(samples));
-    this.#nowMs = nowMs;
-  }
-
-  /** The interval between reads. Each read asks every store, so the interval grows with their number. */
-  get intervalMs(): number {
-    return Math.max(leastIntervalMs, this.#stores.length * intervalPerStoreMs);
+  constructor(sources: GlanceSources) {
+    this.#sources = sources;
   }
 
   /** The cluster as it is now. Parts that cannot be reached are findings, not errors. */
   async glance(): Promise<Glance> {
-    const schedulerRefusal = await this.#askAll();
-    const present = this.#presentStores;
-    const atMs = this.#memory.askedAtMs;
-    const regions = this.#lastRegions?.regions;
+    const { cluster, closing } = this.#sources.access;
+    const [{ atMs, hasSchedulerAnswered, stores: watched }, snapshot] = await Promise.all([
+      this.#sources.stores.read(),
+      this.#sources.regions.read('sums').catch(() => this.#lastRegions),
+    ]);
+    this.#lastRegions = snapshot;
+    const { maxReplicas: wantedReplicas = 0, regions } = snapshot ?? {};
     const regionBytes = this.#sums.bytesByStore(regions ?? []);
-    const stores = present.map((info) => this.#storeGlance(info, regionBytes));
-    const lost = new Set(stores.filter(({ state }) => state === 'silent').map(({ id }) => id));
-    const wantedReplicas = this.#lastRegions?.maxReplicas ?? 0;
-    const { cluster, closing } = this.#access;
-    const {
-      backups,
-      stores: asked,
-      tolerance,
-    } = (schedulerRefusal === undefined ? await this.#verdict(stores) : undefined) ?? {};
+    const lost = new Set(watched.filter(({ isSilent }) => isSilent).map(({ id }) => id));
+    const { backups, stores: asked, tolerance } = (hasSchedulerAnswered && (await this.#verdict(watched))) || {};
     // No finding names a key, since this page is also for those who may not read it.
     const health = judgeHealth({
-      silentScheduler:
-        schedulerRefusal === undefined
-          ? undefined
-          : { address: cluster.schedulerAddress, lostMajority: await cluster.findLostMajority?.(closing) },
-      stores: present.flatMap((info) => this.#storeCondition(info)),
-      tally: regions === undefined ? undefined : this.#sums.tally(regions, lost, wantedReplicas),
+      isSeenByNode: true,
+      silentScheduler: hasSchedulerAnswered
+        ? undefined
+        : { address: cluster.schedulerAddress, lostMajority: await cluster.findLostMajority?.(closing) },
+      stores: watched.flatMap(storeCondition),
+      tally: regions && this.#sums.tally(regions, lost, wantedReplicas),
       tolerance,
       wantedReplicas,
       backups,
@@ -82,7 +69,12 @@ export class GlanceReader {
       clusterId: cluster.clusterId,
       atMs,
       health,
-      stores: stores.map((store) => ({ ...store, release: releaseOfStore(store.id, present, asked) })),
+      stores: watched.map((store) => ({
+        ...storeGlance(store, atMs),
+        release: releaseOfStore(store, asked),
+        regionBytes: regionBytes.get(store.id) ?? 0,
+        isHere: store.id === cluster.storeId,
+      })),
       regionCount: regions?.length ?? 0,
       tolerance: tolerance && toleranceGlance(tolerance),
       archive: typeof backups?.archive === 'object' ? archiveGlance(backups.archive) : undefined,
@@ -92,116 +84,67 @@ export class GlanceReader {
 
   /** The traffic of the last hour. Sends no requests while `glance` keeps the samples fresh. */
   async traffic(): Promise<Traffic> {
-    if (this.#nowMs() - this.#memory.askedAtMs > this.intervalMs + trafficIntervalMs) await this.#askAll();
-    return this.#traffic.until(this.#memory.askedAtMs, this.#unknownTimes());
+    const { stores: watch, traffic } = this.#sources;
+    const { atMs, stores } = await watch.read(watch.intervalMs + trafficIntervalMs);
+    return traffic.until(
+      atMs,
+      stores.filter(({ isSilent }) => isSilent).map((store) => unknownTimeOf(store, atMs)),
+    );
   }
 
-  async #verdict(stores: readonly StoreGlance[]): Promise<Verdict | undefined> {
+  async #verdict(stores: readonly WatchedStore[]): Promise<Verdict | undefined> {
     const before = this.#judgedStates;
-    const hasDiskTrouble = (id: number): boolean => this.#memory.stores.get(id)?.diskTrouble !== undefined;
     this.#judgedStates = stores
-      .map(({ id, startedAtMs, state }) => `${id} ${state} ${startedAtMs} ${hasDiskTrouble(id)}`)
+      .map((store) => [store.id, stateOf(store), store.info.stats?.startTime, store.told.diskTrouble !== undefined])
       .join();
     const hasChanged = before !== this.#judgedStates;
-    const { cluster } = this.#access;
+    const { cluster } = this.#sources.access;
     const asking =
       cluster.verdict?.(hasChanged) ?? cluster.tolerance?.(hasChanged).then((tolerance) => ({ tolerance }));
     return asking?.catch(() => undefined);
   }
+}
 
-  #storeCondition(info: flotillapb.StoreInfo): StoreCondition[] {
-    const { store } = info;
-    if (store === undefined) return [];
-    const {
-      cpuShortage,
-      damage,
-      diskTrouble,
-      downLinks = [],
-      inconsistencies = 0,
-      lockWait,
-      overload,
-      refusal,
-    } = this.#memory.stores.get(store.id) ?? {};
-    const answer = {
-      cpuShortage,
-      damage,
-      diskTrouble,
-      inconsistencies,
-      links: { down: [...downLinks] },
-      lockWait,
-      overload,
-    };
-    return [{ store, info, answer: refusal === undefined ? answer : undefined }];
-  }
+function storeCondition({ info, isSilent, told }: WatchedStore): StoreCondition[] {
+  const { store } = info;
+  if (store === undefined) return [];
+  const { cpuShortage, damage, diskTrouble, downLinks = [], inconsistencies, lockWait, overload } = told;
+  const links = { down: [...downLinks] };
+  const answer = { cpuShortage, damage, diskTrouble, inconsistencies, links, lockWait, overload };
+  return [{ store, info, answer: isSilent ? undefined : answer }];
+}
 
-  /** For each silent store, the time from its last known sample to its last heartbeat. It has served nothing since. */
-  #unknownTimes(): UnknownTime[] {
-    const { askedAtMs, stores } = this.#memory;
-    return this.#presentStores.flatMap(({ liveness, silentMs, store }) => {
-      const { latest, refusal, silentSinceMs = askedAtMs } = stores.get(store?.id ?? 0) ?? {};
-      if (refusal === undefined) return [];
-      const fromMs = latest?.atMs ?? Number.NEGATIVE_INFINITY;
-      // A new leader of the scheduler has had no heartbeat of the store. A copy ends shortly before the loss.
-      const guessMs = latest === undefined ? silentSinceMs : fromMs;
-      // The sample that would have told of the last seconds was due up to one interval later.
-      return [{ fromMs, toMs: (liveness === 'silent' ? guessMs : askedAtMs - silentMs) + trafficIntervalMs }];
-    });
-  }
+/** The time from a silent store's last known sample to its last sign of life. It has served nothing since. */
+function unknownTimeOf({ heardAtMs, told: { latest } }: WatchedStore, nowMs: number): UnknownTime {
+  // A copy ends shortly before the loss. The sample that would have told of the last seconds was due up to one interval later.
+  const toMs = (heardAtMs ?? latest?.atMs ?? nowMs) + trafficIntervalMs;
+  return { fromMs: latest?.atMs ?? Number.NEGATIVE_INFINITY, toMs };
+}
 
-  get #presentStores(): readonly flotillapb.StoreInfo[] {
-    return this.#stores.filter(({ store }) => store?.state !== metapb.StoreState.Tombstone);
-  }
+function storeGlance(watched: WatchedStore, nowMs: number): Omit<StoreGlance, 'isHere' | 'regionBytes'> {
+  const { id, info, isSilent, told } = watched;
+  const { store, stats } = info;
+  const last = told.latest;
+  const isRecent = last !== undefined && !isSilent && nowMs - last.atMs < 2.5 * trafficIntervalMs;
+  return {
+    id,
+    address: store?.address ?? '',
+    labels: labelsOfStore(store, info.labels).map(({ key, value }) => `${key}=${value}`),
+    state: stateOf(watched),
+    silentMs: silentMsOf(watched, nowMs),
+    regions: info.regionCount,
+    leaders: info.leaderCount,
+    diskBytes: stats?.capacity ?? 0,
+    diskFreeBytes: stats?.available ?? 0,
+    writesPerSecond: isRecent ? perSecond(last.writes, last) : 0,
+    readsPerSecond: isRecent ? perSecond(last.reads, last) : 0,
+    startedAtMs: (stats?.startTime ?? 0) * 1_000,
+  };
+}
 
-  /** Asks scheduler and stores, once for all concurrent callers; resolves as `askScheduler` does. */
-  #askAll(): Promise<string | undefined> {
-    this.#asking ??= (async () => {
-      const refusal = await this.#askScheduler();
-      const idsOf = (infos: readonly flotillapb.StoreInfo[]) => infos.map(({ store }) => store?.id ?? 0);
-      const removed = this.#stores.filter(({ store }) => store?.state === metapb.StoreState.Tombstone);
-      await this.#memory.refresh(idsOf(this.#presentStores), idsOf(removed), this.#nowMs());
-      return refusal;
-    })().finally(() => {
-      this.#asking = undefined;
-    });
-    return this.#asking;
-  }
-
-  /** Resolves with the reason when the scheduler does not answer; its last answer is kept then. */
-  async #askScheduler(): Promise<string | undefined> {
-    try {
-      const [stores, regions] = await Promise.all([this.#access.listStores(), this.#regions.read('sums')]);
-      this.#stores = stores;
-      this.#lastRegions = regions;
-      return undefined;
-    } catch (error) {
-      return Error.isError(error) ? error.message : String(error);
-    }
-  }
-
-  #storeGlance(info: flotillapb.StoreInfo, regionBytes: ReadonlyMap<number, number>): StoreGlance {
-    const { store, stats, liveness, silentMs } = info;
-    const id = store?.id ?? 0;
-    const told = this.#memory.stores.get(id);
-    const last = told?.latest;
-    const isRecent =
-      last !== undefined && told?.refusal === undefined && this.#nowMs() - last.atMs < 2.5 * trafficIntervalMs;
-    return {
-      id,
-      address: store?.address ?? '',
-      labels: labelsOfStore(store, info.labels).map(({ key, value }) => `${key}=${value}`),
-      state: stateOf(info, told),
-      silentMs: liveness === 'silent' ? null : silentMs,
-      regions: info.regionCount,
-      leaders: info.leaderCount,
-      regionBytes: regionBytes.get(id) ?? 0,
-      diskBytes: stats?.capacity ?? 0,
-      diskFreeBytes: stats?.available ?? 0,
-      writesPerSecond: isRecent ? perSecond(last.writes, last) : 0,
-      readsPerSecond: isRecent ? perSecond(last.reads, last) : 0,
-      startedAtMs: (stats?.startTime ?? 0) * 1_000,
-      isHere: id === this.#access.cluster.storeId,
-    };
-  }
+function silentMsOf({ heardAtMs, info, isSilent }: WatchedStore, nowMs: number): number | null {
+  if (isSilent) return heardAtMs === undefined ? null : nowMs - heardAtMs;
+  return info.liveness === 'silent' ? null : info.silentMs;
 }
 
 function toleranceGlance({ hosts, mustStay, reason, tolerates, zones }: Tolerance): ToleranceGlance {
@@ -210,13 +153,9 @@ function toleranceGlance({ hosts, mustStay, reason, tolerates, zones }: Toleranc
 }
 
 /** What the node says itself, or else what the scheduler remembers of it. */
-function releaseOfStore(
-  id: number,
-  known: readonly flotillapb.StoreInfo[],
-  asked: readonly AskedStore[] = [],
-): string | undefined {
+function releaseOfStore({ id, info }: WatchedStore, asked: readonly AskedStore[] = []): string | undefined {
   const own = asked.find(({ store }) => store.id === id)?.status?.version;
-  const remembered = known.find(({ store }) => store?.id === id)?.store?.binaryVersion;
+  const remembered = info.store?.binaryVersion;
   return own || (remembered === undefined ? undefined : releaseOf(remembered));
 }
 
@@ -231,8 +170,7 @@ function archiveGlance(status: flotillapb.ArchiveStatus): ArchiveGlance {
   return { url, lagMs, keepMs, isEncrypted, fullBackupAtMs, isBackingUp, storeId, restorable };
 }
 
-function stateOf({ store }: flotillapb.StoreInfo, told: RememberedStore | undefined): StoreGlance['state'] {
-  if (store?.state === metapb.StoreState.Tombstone) return 'gone';
-  if (told?.refusal !== undefined) return 'silent';
-  return store?.state === metapb.StoreState.Offline ? 'leaving' : 'up';
+function stateOf({ info, isSilent }: WatchedStore): StoreGlance['state'] {
+  if (isSilent) return 'silent';
+  return info.store?.state === metapb.StoreState.Offline ? 'leaving' : 'up';
 }

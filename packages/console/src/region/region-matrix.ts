@@ -9,7 +9,8 @@ export interface RegionMatrix {
   readonly version: number;
   readonly rows: readonly RegionRow[];
   readonly stores: readonly number[];
-  readonly silentStores: readonly number[];
+  /** Known apart from the regions, and so it may change while `version` stays. */
+  readonly silentStores?: readonly number[];
   /** The rows that have changed since the previous matrix. */
   readonly changed: readonly RegionRow[];
 }
@@ -34,11 +35,7 @@ export class RegionMatrixMaker {
     this.#letOthers = letOthers;
   }
 
-  async make({
-    regions,
-    storeIds,
-    silentStoreIds,
-  }: Omit<RegionSnapshot, 'atMs' | 'maxReplicas'>): Promise<RegionMatrix> {
+  async make({ regions, storeIds }: Pick<RegionSnapshot, 'regions' | 'storeIds'>): Promise<RegionMatrix> {
     const rows: RegionRow[] = [];
     const changed: RegionRow[] = [];
     let made = 0;
@@ -61,7 +58,7 @@ export class RegionMatrixMaker {
     }
     if (this.#known.size > rows.length) this.#keepOnly(rows);
     this.#version += 1;
-    return { version: this.#version, rows, stores: storeIds, silentStores: silentStoreIds, changed };
+    return { version: this.#version, rows, stores: storeIds, changed };
   }
 
   #keepOnly(rows: readonly RegionRow[]): void {
@@ -72,13 +69,14 @@ export class RegionMatrixMaker {
 
 /** The event for a viewer who has the matrix `before`: the changed rows, all rows for a new viewer, or `undefined` without changes. */
 export function regionNews(matrix: RegionMatrix, before: RegionMatrix | undefined): Regions | undefined {
-  const { version, rows, stores, silentStores } = matrix;
-  if (version === before?.version) return undefined;
+  const { version, rows, stores, silentStores = [] } = matrix;
+  const losses = isSame(silentStores, before && (before.silentStores ?? [])) ? undefined : { silentStores };
+  if (version === before?.version) return losses && { ...losses, rows: [] };
   const isInOrder = rows.length === before?.rows.length && rows.every(({ id }, place) => id === before.rows[place]?.id);
   const news = {
     ...(isInOrder ? {} : { order: rows.map(({ id }) => id) }),
     ...(isSame(stores, before?.stores) ? {} : { stores }),
-    ...(isSame(silentStores, before?.silentStores) ? {} : { silentStores }),
+    ...losses,
   };
   const changed =
     before === undefined ? rows : version === before.version + 1 ? matrix.changed : othersThan(before, rows);
