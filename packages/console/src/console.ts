@@ -8,6 +8,7 @@ import { LiveFeed } from './http/live-feed.ts';
 import { streamLive } from './http/live-stream.ts';
 import { servePageFiles } from './http/page-files.ts';
 import { addPlaygroundRoute, type PlaygroundAccess } from './http/playground-route.ts';
+import { addRegionRoute } from './http/region-route.ts';
 import { demandsOf, regionTopics } from './http/request-demand.ts';
 import { guardHeader, refusalOf } from './http/request-guard.ts';
 import { addRequestRoutes } from './http/request-routes.ts';
@@ -107,6 +108,7 @@ class NodeConsole implements Console {
       const { isEditable, isOfDirectory = false, playground, runtime } = this.#options;
       if (playground !== undefined) addPlaygroundRoute(api, playground);
       const access = (): ClusterAccess => (this.#opened as Opened).access;
+      addRegionRoute(api, { access, allowsOf, runtime });
       addTopRoute(api, { access, allowsOf });
       addRequestRoutes(api, { access, allowsOf, isEditable, isOfDirectory, runtime });
       api.setErrorHandler(async (error, _request, reply) => {

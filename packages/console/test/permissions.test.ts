@@ -16,6 +16,7 @@ test.each([
   ['/%61pi/config/history?key=a', 403],
   ['/%61pi/coordination', 403],
   ['/api/region:12', 403],
+  ['/api/regions/search?text=a', 403],
 ])('a user who may only monitor asks for %s: %i', async (url, status) => {
   const runtime = createSystemRuntime({ logger: silentLogger });
   // None of these requests may reach the cluster.

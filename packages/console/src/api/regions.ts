@@ -33,6 +33,16 @@ export interface Regions {
   readonly rows: readonly RegionRow[];
 }
 
+/** The answer of `/api/regions/search?text=…`. */
+export interface RegionSearch {
+  /** What the text was taken for, such as `the key hot-cart of carts`, each with its regions in key order. */
+  readonly matches: readonly { readonly what: string; readonly regionIds: readonly number[] }[];
+  /** Whether no key and no collection was found, so that the one match says where raw keys like the text would lie. */
+  readonly isGuess: boolean;
+  /** Whether all places could be looked at in time. */
+  readonly isComplete: boolean;
+}
+
 /** A step of an operator. */
 export interface StepView {
   readonly what: string;

@@ -39,6 +39,7 @@ export function demandsOf({ body, method, path, query }: AskedRequest): readonly
     // An index leads to any key of its collection.
     return [readsPrefix(collectionOf(asked), asked['index'] === undefined ? bytesOf(asked['prefix']) : noKey)];
   }
+  if (path === '/api/regions/search') return demandsOfTopic('regions');
   if (narrowedPaths.includes(path)) return [{ type: 'membership' }];
   if (path === '/api/data/value' || path === '/api/data/region') {
     return [usesKey('read', collectionOf(asked), bytesOf(asked['key']))];
