@@ -61,6 +61,7 @@ export class ColumnSurvey {
   readonly #style: NumberStyle;
   #isEmpty = true;
   #isBoolean = true;
+  #isOnlyF = true;
   #hasNumeral = false;
   #firstNonNumber: string | undefined;
   /** A cell such as `1.234`, whose sign may group thousands, and whether another cell shows that it does not. */
@@ -80,6 +81,7 @@ export class ColumnSurvey {
     this.#isEmpty = false;
     // A capital letter is no work of PostgreSQL, and may be a size or a sex.
     this.#isBoolean &&= booleans.has(text.length === 1 ? text : text.toLowerCase());
+    this.#isOnlyF &&= text === 'f';
     this.#hasNumeral ||= /^[-+−(\p{Sc}\s.]*\d[\d.,'’\s]*(e[+-]?\d+)?[-%)\p{Sc}]?$/iu.test(text);
     if (this.#firstNonNumber !== undefined) return;
     if (!isPlainNumber(text, this.#style)) this.#firstNonNumber = text;
@@ -93,9 +95,12 @@ export class ColumnSurvey {
     return this.#isEmpty;
   }
 
-  /** Two cells of a column of numbers that differ only as text, such as the versions `1.10` and `1.1`. */
-  get twins(): readonly [string, string] | undefined {
-    return this.type === 'number' ? this.#twins : undefined;
+  /** What makes the column's type a matter for the user, as the end of a sentence about the column. */
+  get ambiguity(): string | undefined {
+    if (this.#isOnlyF && !this.#isEmpty) return "has only f, which may be a letter or PostgreSQL's false";
+    // Such cells may be versions, as `1.10` and `1.1` are.
+    if (this.type !== 'number' || this.#twins === undefined) return undefined;
+    return `has ${this.#twins.join(' and ')}, which are equal as numbers`;
   }
 
   get type(): 'text' | 'number' | 'boolean' {

@@ -53,6 +53,8 @@ export class DocumentColumns {
   readonly #key: Column;
   readonly #style: NumberStyle & CellStyle;
   readonly #hasObjectIds: boolean;
+  /** A `\N` that the file's beginning did not show changes what its empty cells and its quotes mean. */
+  #hasUnforeseenNull = false;
 
   /** @throws {CommandError} for a heading that cannot name fields, and for types that do not fit it. */
   constructor(file: string, table: TableShape, { key, types, decimalComma }: ColumnOptions, style: CellStyle) {
@@ -95,6 +97,7 @@ export class DocumentColumns {
   survey(row: readonly string[]): void {
     for (const [at, { type, survey }] of this.#columns.entries()) {
       const cell = row[at] ?? '';
+      this.#hasUnforeseenNull ||= cell === copyNull && this.#style.backslashes === undefined;
       if (type === undefined && (cell !== copyNull || this.#style.backslashes === 'keep')) survey.add(cell);
     }
   }
@@ -110,13 +113,13 @@ export class DocumentColumns {
     return new Map(guessed.map((column) => [column.name, typeOf(column)]));
   }
 
-  /** @throws {CommandError} if two cells would become one number. */
-  refuseTwins(file: string): void {
+  /** @throws {CommandError} if the surveyed cells can be read in two ways. */
+  refuseAmbiguity(file: string): void {
+    if (this.#hasUnforeseenNull) throw new CommandError(`${file} has a cell \\N: ${backslashDoubt}`, exitCode.badData);
     for (const { name, survey } of this.#columns) {
-      if (survey.twins === undefined) continue;
-      const text = `the column ${shown(name)} of ${file} has ${survey.twins.join(' and ')}, which are equal as numbers`;
-      throw new CommandError(text, exitCode.badData, {
-        hint: `--types ${name}:text or --types ${name}:number decides`,
+      if (survey.ambiguity === undefined) continue;
+      throw new CommandError(`the column ${shown(name)} of ${file} ${survey.ambiguity}`, exitCode.badData, {
+        hint: `--types ${name}:text or --types ${name}:${survey.type} decides`,
       });
     }
   }
@@ -131,27 +134,12 @@ export class DocumentColumns {
   }
 
   recordOf(row: readonly string[], isQuoted: (column: number) => boolean): RecordLine {
-    const { backslashes, quotesAll } = this.#style;
     const cells: PlacedCell[] = [];
     let key: string | undefined;
     for (const [at, column] of this.#columns.entries()) {
-      let cell = row[at] ?? '';
-      if (backslashes !== 'keep' && cell.includes('\\')) {
-        const text = textOfCopyCell(cell);
-        if (backslashes === undefined && (text !== undefined || cell === copyNull)) return malformed(backslashDoubt);
-        if (cell === copyNull) continue;
-        if (backslashes === 'escapes' && text === undefined)
-          return malformed(
-            `${shown(cell)} has a backslash that begins no escape; --backslashes keep takes it as it is`,
-          );
-        cell = text ?? cell;
-      }
-      if (this.#hasObjectIds) cell = objectIdOfCell(cell) ?? cell;
-      if (cell.trim() === '') {
-        const isWritten =
-          backslashes === 'escapes' || (cell === '' ? !quotesAll && isQuoted(at) : !column.survey.isEmpty);
-        if (!isWritten || typeOf(column) !== 'text' || column.name === '' || column === this.#key) continue;
-      }
+      const cell = this.#textOf(row[at] ?? '');
+      if (typeof cell === 'object') return cell;
+      if (cell === undefined || (cell.trim() === '' && !this.#isBlankText(cell, column, isQuoted(at)))) continue;
       if (cell.includes('\ufffd')) return malformed(notUtf8);
       if (column.name === '') return malformed(`column ${at + 1} holds ${shown(cell)}, but has no name in the heading`);
       const type = typeOf(column);
@@ -165,5 +153,24 @@ export class DocumentColumns {
       if (column === this.#key) key = json;
     }
     return documentRecord(membersOfCells(cells), this.#key.name, key);
+  }
+
+  /** The text of a cell, `undefined` for NULL, or the line's refusal. */
+  #textOf(cell: string): string | undefined | RecordLine {
+    const { backslashes } = this.#style;
+    if (backslashes === 'keep' || !cell.includes('\\')) return (this.#hasObjectIds && objectIdOfCell(cell)) || cell;
+    const text = textOfCopyCell(cell);
+    if (backslashes === undefined) return text !== undefined || cell === copyNull ? malformed(backslashDoubt) : cell;
+    if (cell === copyNull) return undefined;
+    return (
+      text ?? malformed(`${shown(cell)} has a backslash that begins no escape; --backslashes keep takes it as it is`)
+    );
+  }
+
+  /** Whether a blank cell stands for a text, and not for an absent field. */
+  #isBlankText(cell: string, column: Column, isQuoted: boolean): boolean {
+    const { backslashes, quotesAll } = this.#style;
+    const isWritten = backslashes === 'escapes' || (cell === '' ? !quotesAll && isQuoted : !column.survey.isEmpty);
+    return isWritten && typeOf(column) === 'text' && column.name !== '' && column !== this.#key;
   }
 }

@@ -48,7 +48,7 @@ export class DocumentTable {
       const detected = field === this.#keyName ? 'text' : survey.type;
       const isClear =
         type === detected &&
-        survey.twins === undefined &&
+        survey.ambiguity === undefined &&
         typedName(name).type === undefined &&
         plainName(name) !== 'value';
       return isClear ? name : `${name}:${type}`;

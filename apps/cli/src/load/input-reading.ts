@@ -126,7 +126,7 @@ async function tableDocuments(preview: InputPreview, options: ReadingOptions, no
       return { type: 'blank' } as const;
     };
     await preview.scan((input) => tableSource(input, table, survey)(freshStart, collectionLimits));
-    columns.refuseTwins(name);
+    columns.refuseAmbiguity(name);
     note(`the columns are read as ${columns.types} (--types chooses others)`);
     for (const doubt of columns.doubts) note(doubt);
   }

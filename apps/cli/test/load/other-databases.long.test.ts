@@ -54,6 +54,21 @@ describe("psql's \\copy", () => {
     expect(await loaded('a.tsv', open, '--key', 'id')).toContain('--backslashes keep or --backslashes escapes');
     expect(await loaded('a.tsv', open, '--key', 'id', '--backslashes', 'escapes')).toMatchObject({ 1: { p: 'a\new' } });
   });
+
+  test('asks about a column that has only f', async () => {
+    const women = 'id,sex\n1,f\n2,\n3,f\n';
+    expect(await loaded('a.csv', women, '--key', 'id')).toContain('has only f');
+    expect(await loaded('a.csv', women, '--key', 'id', '--types', 'sex:text')).toMatchObject({ 1: { sex: 'f' } });
+    expect(await loaded('a.csv', women, '--key', 'id', '--types', 'sex:boolean')).toMatchObject({ 1: { sex: false } });
+  });
+
+  test('writes nothing of a file whose first NULL comes late', async () => {
+    const early = Array.from({ length: 700 }, (_, id) => `${id}\t\t${'x'.repeat(100)}\n`).join('');
+    expect(await loaded('a.tsv', `id\tnote\tp\n${early}700\t\\N\tx\n`, '--key', 'id')).toContain(
+      '--backslashes escapes',
+    );
+    expect(await transactions.client.collection(`c${collections}`).count()).toBe(0);
+  });
 });
 
 test.each([
