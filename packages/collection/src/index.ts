@@ -115,12 +115,13 @@ export {
   misfitOf,
   sampleOf,
 } from './text/collection-kinds.ts';
-export { boundOfTexts } from './text/index-bound-text.ts';
+export { boundOfTexts, storedFieldsOf } from './text/index-bound-text.ts';
+export { keyMisfitAmong, shapeOfKey } from './text/key-shape.ts';
 export { orderOfTexts } from './text/order-text.ts';
 export { dateOfIso } from './text/time-text.ts';
 export { typedJsonOf, valueOfTypedJson } from './text/typed-json.ts';
 export { tupleOfText, valueOfText } from './text/value-text.ts';
-export { misfitOfWhere } from './text/where-misfit.ts';
+export { misfitOfWhere, missingFieldOf } from './text/where-misfit.ts';
 export { needsQuotes, whereOfTexts } from './text/where-text.ts';
 export { encodeStructured, structuredText, textOfValue } from './values/structured-value.ts';
 export { decodeTuple, encodeTuple, type TupleKey } from './values/tuple-key.ts';

@@ -48,6 +48,7 @@ export { Line, type Link } from './line.ts';
 export { type AskConnection, type DownLink, directRoute, type LinkSocket, type Links, type Route } from './links.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';
+export { nearestName } from './nearest-name.ts';
 export { notLoadedError } from './not-loaded-error.ts';
 export { firstAborted, isUsableSignal, joinAbort, onceAborted, untilAborted, whenAborted } from './once-aborted.ts';
 export {

@@ -1,7 +1,7 @@
-// A typed day may stand for a Date or a string, and typed digits for a number or a bigint. A range of an index has bounds of one type, so
+// A typed day may stand for a Date or a string, and typed digits for a number, a bigint or a string. A range of an index has bounds of one type, so
 // the entries at both ends of the index decide.
 
-import { decodedContent, type KeptTemporalName, kindOf, namesOf, valueAt } from '@flotilla/txn-format';
+import { decodedContent, fieldAt, type KeptTemporalName, kindOf, namesOf, tuplePartsOf } from '@flotilla/txn-format';
 import { fieldsOfTexts } from '../indexes/field-text.ts';
 import type { IndexInfo, IndexPart } from '../indexes/index-calls.ts';
 import { temporalOf } from '../temporal-parts.ts';
@@ -16,7 +16,7 @@ const temporalNamesByKind = new Map<unknown, KeptTemporalName>([
 ]);
 
 /**
- * As `fieldsOfTexts`, with times and whole numbers as the index's entries have them. With `keepsSpelling`, a time among texts stays as it
+ * As `fieldsOfTexts`, with times and digits as the index's entries have them. With `keepsSpelling`, a time among texts stays as it
  * is typed.
  *
  * @throws {TransactionError} with code `invalidArgument`.
@@ -24,16 +24,17 @@ const temporalNamesByKind = new Map<unknown, KeptTemporalName>([
 export async function boundOfTexts(
   texts: readonly string[],
   index: IndexInfo | undefined,
-  { entries }: CollectionSample,
+  sample: CollectionSample,
   { keepsSpelling = false } = {},
 ): Promise<(IndexPart | null)[]> {
-  const values = entries.map(({ value }) => decodedContent(value));
   const fields = await fieldsOfTexts(texts, async () => index);
   return fields.map((field, at) => {
-    const [text = '', path] = [texts[at], index?.on[at]];
-    const stored = path === undefined ? [] : values.flatMap((value) => valueAt(value, namesOf(path)) ?? []);
+    const text = texts[at] ?? '';
+    const stored = index === undefined ? [] : storedFieldsOf(index, at, sample);
     if (stored.length === 0) return field;
     if (/^-?\d+$/.test(text) && stored.every((one) => typeof one === 'bigint')) return BigInt(text);
+    const isPlainWord = typeof field === 'number' || typeof field === 'boolean';
+    if (isPlainWord && stored.every((one) => typeof one === 'string')) return text;
     const temporalName = temporalNamesByKind.get(kindOf(stored[0]));
     if (temporalName !== undefined && field === text && stored.every((one) => kindOf(one) === kindOf(stored[0]))) {
       const time = temporalOf(temporalName, text);
@@ -48,6 +49,17 @@ export async function boundOfTexts(
     if (/T.*Z$/.test(text) && stored.some((one) => one.length !== stored[0]?.length)) return field;
     return exactSpellingsOf(date).find((one) => one.length === stored[0]?.length) ?? date.toISOString();
   });
+}
+
+/** What the entries of a sample have in one of an index's fields, apart from `null`. */
+export function storedFieldsOf(index: IndexInfo, at: number, { entries }: CollectionSample): unknown[] {
+  const [path, keyPart] = [index.on[at], index.fields?.[at]?.keyPart];
+  if (path === undefined) return [];
+  return entries
+    .flatMap(({ key, value }) =>
+      keyPart === undefined ? fieldAt(decodedContent(value), namesOf(path)) : tuplePartsOf(key)?.[keyPart],
+    )
+    .filter((field) => field !== undefined && field !== null);
 }
 
 function isUtcText(field: unknown): field is string {
