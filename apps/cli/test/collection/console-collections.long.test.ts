@@ -39,7 +39,7 @@ async function get(path: string, query: Record<string, string | string[]> = {}) 
   return { status: answer.statusCode, ...answer.json() };
 }
 
-async function post(change: 'put' | 'delete' | 'field', payload: object) {
+async function post(change: 'check' | 'put' | 'delete' | 'field', payload: object) {
   const answer = await app.inject({ method: 'POST', url: `/api/data/${change}`, payload, headers });
   return { status: answer.statusCode, ...answer.json() };
 }
@@ -159,7 +159,12 @@ test('filters, counts and pages in both orders, by key and by an index', async (
     entries.map(({ team, seq }) => ({ type: 'put', key: [team, seq], value: { team, seq, odd: seq % 2 === 1 } })),
   );
   await posts.createIndex('team', { on: ['team', 'seq'] });
-  expect(await get('/kinds', { in: 'posts' })).toEqual({ status: 200, keys: 'tuple', values: 'json' });
+  expect(await get('/kinds', { in: 'posts' })).toEqual({
+    status: 200,
+    keys: 'tuple',
+    values: 'json',
+    fields: ['team', 'seq', 'odd'],
+  });
   const prefix = (await get('/tuple', { text: '["b"]' })).key;
   const rising = Array.from({ length: 103 }, (_, at) => `["b", ${5 + 2 * at}]`);
   const where = JSON.stringify(['odd=true', 'seq>3']);
@@ -228,6 +233,105 @@ test('refuses a write that programs could not read, unless it is forced', async 
   expect(await post('put', { ...fitting, structured: '{ row: 2n }', force: true })).toEqual({ status: 200 });
   expect(await db.collection('seats', { keys: 'tuple', values: 'structured' }).get(['a', 2])).toEqual({ row: 2n });
   await seats.clear();
+});
+
+test('tells how a new key would be stored, and refuses one of another shape than the others', async () => {
+  const bills = db.collection('bills', { keys: 'tuple' });
+  for (const key of [['acme', 1], ['acme', 2], ['acme', 3], ['stray']]) await bills.put(key, {});
+  await db.collection('names').put('ada', {});
+  const entry = async (text: string) => {
+    return { in: 'bills', key: (await get('/tuple', { text })).key, value: base64('{}'), ifVersion: null };
+  };
+  const fitting = await entry('"acme", 9004');
+  expect(await post('check', fitting)).toEqual({ status: 200, tuple: '["acme", 9004]', shape: '[text, number]' });
+  for (const [misfit, cause] of [
+    [await entry('acme-9004'), 'the shape [text, number], and this key has the shape [text]'],
+    [await entry('["acme", "9005"]'), 'this key has the shape [text, text]'],
+    [await entry('["acme", 9005n]'), 'this key has the shape [text, bigint]'],
+    [{ ...fitting, in: 'names', key: base64('["acme", 1]') }, 'only looks like a tuple'],
+  ] as const) {
+    expect(await post('check', misfit)).toMatchObject({ status: 200, misfit: expect.stringContaining(cause) });
+    expect(await post('put', misfit)).toMatchObject({ status: 422, error: expect.stringContaining(cause) });
+  }
+  expect((await post('check', await entry('stray'))).misfit).toBeUndefined();
+  expect(await post('check', { ...fitting, value: undefined, structured: '{ a: ' })).toMatchObject({ status: 400 });
+  expect(await bills.count()).toBe(4);
+  rights = new Rights([grant('read', 'bills')]);
+  expect(await post('check', fitting)).toMatchObject({ status: 403 });
+  await Promise.all([bills.clear(), db.collection('names').clear()]);
+});
+
+test('looks up fields as the table shows them, and says why nothing is found', async () => {
+  const sites = db.collection('sites', { keys: 'tuple', values: 'structured' });
+  for (const at of [1, 2])
+    await sites.put([`${at}`], { zip: `${at}0115`, since: new Date(at), owner: { name: 'ada' } });
+  await sites.createIndex('zip', { on: ['zip', 'since'] });
+  await sites.createIndex('part', { on: { keyPart: 0 } });
+  const lookUp = (index: string, ...fields: string[]) =>
+    get('', { in: 'sites', index, fields: JSON.stringify(fields) });
+  for (const found of [
+    lookUp('zip', '20115'),
+    lookUp('zip', '20115', new Date(2).toISOString()),
+    lookUp('part', '2'),
+  ]) {
+    expect(await found).toMatchObject({ pairs: [{ tuple: '["2"]' }] });
+  }
+  expect((await lookUp('zip', '20115', '2')).warning).toContain(
+    "such as '10115' in zip and 1970-01-01T00:00:00.001Z in since",
+  );
+  const warningOf = async (where: string) => (await get('', { in: 'sites', where: JSON.stringify([where]) })).warning;
+  expect(await warningOf('owner.nmae=ada')).toContain("the field 'owner.nmae'. Did you mean 'owner.name'?");
+  expect(await warningOf('sinse!=1')).toContain("Did you mean 'since'?");
+  expect(await warningOf('colour=red')).toBe("None of the first and last entries has the field 'colour'.");
+  for (const where of ['deletedAt=null', 'owner.name=bob']) expect(await warningOf(where)).toBeUndefined();
+  await sites.clear();
+});
+
+test('pages forwards and backwards by cursors, and a cursor does not widen the prefix', async () => {
+  const keys = Array.from({ length: 250 }, (_, at) => `page/${1_000 + at}`);
+  const all = ['other', ...keys, 'rest'];
+  await db.collection('steps').batch(all.map((key) => ({ type: 'put', key, value: 1 })));
+  for (const key of all) await post('put', { key: base64(key), value: '', before: null });
+  const prefix = base64('page/');
+  for (const query of [{ prefix }, { prefix, in: 'steps' }, { prefix, in: 'steps', reverse: 'true' }]) {
+    const forwards = [await get('', query)];
+    while (forwards.at(-1).hasMore) forwards.push(await get('', { ...query, cursor: forwards.at(-1).next }));
+    const listed = forwards.flatMap(({ pairs }) => pairs.map(({ key }: { key: string }) => atob(key)));
+    expect(listed).toEqual('reverse' in query ? keys.toReversed() : keys);
+    const backwards = [forwards.at(-1)];
+    while (backwards[0].previous) backwards.unshift(await get('', { ...query, cursor: backwards[0].previous }));
+    expect(backwards.map(({ pairs }) => pairs)).toEqual(forwards.map(({ pairs }) => pairs));
+  }
+  for (const [side, place, count] of [
+    ['after', 'a', 100],
+    ['after', 'q', 0],
+    ['before', 'p', 0],
+    ['before', '', 0],
+    ['before', 'z', 100],
+  ] as const) {
+    const { pairs } = await get('', { prefix, cursor: `${side}.${Buffer.from(place).toString('base64url')}` });
+    expect(pairs.map(({ key }: { key: string }) => atob(key).slice(0, 5))).toEqual(Array(count).fill('page/'));
+  }
+  await db.collection('steps').clear();
+});
+
+test('finds far pages of a large collection, in the order of keys and of a column', async () => {
+  const [events, total] = [db.collection('events'), 50_250];
+  const keys = Array.from({ length: total }, (_, at) => String(100_000 + at));
+  for (let from = 0; from < total; from += 5_000) {
+    await events.batch(keys.slice(from, from + 5_000).map((key) => ({ type: 'put', key, value: { rank: -key } })));
+  }
+  for (const [order, sorted] of [
+    [{}, keys],
+    [{ column: 'rank' }, keys.toReversed()],
+  ] as const) {
+    for (const offset of [100, 50_100, 50_200, 50_300]) {
+      const page = await get('', { in: 'events', offset: String(offset), total: 'true', ...order });
+      expect(page.pairs.map(({ key }: { key: string }) => atob(key))).toEqual(sorted.slice(offset, offset + 100));
+      expect(page).toMatchObject({ total, hasMore: offset + 100 < total, isNumbered: true });
+    }
+  }
+  await events.clear();
 });
 
 test('a user sees and changes only the collections that are granted', async () => {

@@ -32,6 +32,8 @@ export interface EntryFacts {
 export interface DataKinds {
   readonly keys?: 'text' | 'tuple' | 'bytes' | undefined;
   readonly values?: 'json' | 'structured' | 'indexed' | 'scalar' | 'other' | undefined;
+  /** The names of the fields that the first and last entries have, up to a hundred. */
+  readonly fields?: readonly string[];
 }
 
 /** The answer of `/api/data/count?in=…`, which takes `prefix`, `index`, `fields` and `where` as `/api/data` does. */
@@ -54,6 +56,8 @@ export interface DataSizes {
     readonly collection: string;
     readonly kind: 'collection' | 'queue' | 'index';
     readonly index?: string | undefined;
+    /** The name of the queue, for that kind. */
+    readonly queue?: string | undefined;
     readonly approximateBytes: number;
   }[];
 }
@@ -99,6 +103,7 @@ export interface DataIndexes {
  * In a collection, `where` is a JSON array of conditions as `flotilla scan --where` takes them, and `reverse=true` turns the order round.
  * `orderBy` is a JSON array of fields as `flotilla scan --order-by` takes them, and `column` the name of one field, which may hold dots. `offset`
  * leaves out so many entries, and `total=true` counts all. With one of these four, the next page needs only `last`.
+ * In the place of `after` and `last`, `cursor` takes the `next` or `previous` of a page with the same selection and order.
  */
 export interface DataPage {
   readonly pairs: readonly PairView[];
@@ -106,12 +111,20 @@ export interface DataPage {
   readonly hasMore: boolean;
   /** With `total=true`: the number of all selected entries, in the snapshot of this page. */
   readonly total?: number;
-  /** If more keys follow in an index or a sorted list: the cursor of the next page. */
+  /** If more keys follow in a collection: the cursor of the next page. */
   readonly last?: readonly string[];
-  /** Names a field that `where` compares with another type than the first and last entries have there. */
+  /** The `cursor` of the following page. A page that was found by `offset` may lack it although more keys follow. */
+  readonly next?: string;
+  /** The `cursor` of the page before, if this page was found by a `cursor` and is not the first. */
+  readonly previous?: string;
+  /** Whether `offset`, `total` and sorting work. They do not for raw keys, nor until all nodes have release 0.9. */
+  readonly isNumbered: boolean;
+  /** Says why `where` or `fields` may not select what was meant, as far as the first and last entries tell. */
   readonly warning?: string;
-  /** Whether this console may change keys. */
+  /** Whether this console may change these keys. */
   readonly isEditable: boolean;
+  /** The name of the queue whose records the collection holds. */
+  readonly queue?: string | undefined;
 }
 
 /** The answer of `/api/data/value?key=…`; `null` when there is no such key. */
@@ -136,6 +149,16 @@ export interface EntryPut extends EntryDelete {
   readonly force?: boolean;
   /** The time to live from now on; `null` for no expiry. Without it, the key's expiry stays. */
   readonly ttlMs?: number | null;
+}
+
+/** The answer of `POST /api/data/check`, which takes the body of a put in a collection and writes nothing. */
+export interface EntryCheck {
+  /** The key as a tuple, when its bytes are those of one. */
+  readonly tuple?: string | undefined;
+  /** `text`, `bytes`, or the kinds of a tuple's parts, such as `[text, number]`. */
+  readonly shape: string;
+  /** Why the put would be refused without `force`. */
+  readonly misfit?: string | undefined;
 }
 
 /** The body of `POST /api/data/field`. The other fields and the expiry stay as they are at the time of the write. */

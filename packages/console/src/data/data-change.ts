@@ -1,6 +1,17 @@
 import type { RawClient } from '@flotilla/client';
-import { ConditionError, contentOfText, kindsOf, misfitOf, sampleOf, valueOfText } from '@flotilla/transaction';
+import {
+  ConditionError,
+  contentOfText,
+  keyMisfitAmong,
+  kindsOf,
+  misfitOf,
+  sampleOf,
+  shapeOfKey,
+  tupleTextOf,
+  valueOfText,
+} from '@flotilla/transaction';
 import * as z from 'zod';
+import type { EntryCheck } from '../api/data.ts';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { fieldsOf, withField } from './document-fields.ts';
 
@@ -35,15 +46,13 @@ export const fieldChange = z.object({
   field: fieldText.nullable(),
 });
 
-/** The programs of a collection could not read an entry. */
+/** The programs of a collection could not read an entry, or would not find it. */
 class MisfitError extends Error {
   override readonly name = 'MisfitError';
   readonly code = 'misfit';
 
   constructor(cause: string) {
-    super(
-      `programs could not read this entry: ${cause}. "Write it anyway" forces it, as does "force": true in a request`,
-    );
+    super(`this entry does not fit its collection: ${cause}. "force": true in a request writes it anyway`);
   }
 }
 
@@ -89,16 +98,26 @@ export async function changeData(
  * @throws {MisfitError} when it does not; nothing is written then.
  */
 export async function putEntry(collection: ByteCollection, put: z.infer<typeof entryPut>): Promise<void> {
-  const { force, key, structured = '' } = put;
+  const misfit = put.force ? undefined : (await checkEntry(collection, put)).misfit;
+  if (misfit !== undefined) throw new MisfitError(misfit);
+  await changeEntry(collection, { ...put, value: contentOf(put) });
+}
+
+/** How a put would be stored, and whether it fits. @throws {TransactionError} with code `invalidArgument` for a broken structured value. */
+export async function checkEntry(collection: ByteCollection, put: z.infer<typeof entryPut>): Promise<EntryCheck> {
+  const [key, value] = [put.key, contentOf(put)];
+  const [sample, replaced] = await Promise.all([sampleOf(collection), collection.getEntry(key)]);
+  const misfit =
+    misfitOf(kindsOf(sample, replaced), key, value) ??
+    (replaced === undefined ? keyMisfitAmong(sample, key) : undefined);
+  return { tuple: tupleTextOf(key), shape: shapeOfKey(key), misfit };
+}
+
+function contentOf({ structured = '', value }: z.infer<typeof entryPut>): Uint8Array {
+  if (value !== undefined) return value;
   // `contentOfText` would take a text that it cannot read for the content itself.
-  if (put.value === undefined) valueOfText(structured);
-  const value = put.value ?? contentOfText(structured, 'structured');
-  if (!force) {
-    const [sample, replaced] = await Promise.all([sampleOf(collection), collection.getEntry(key)]);
-    const misfit = misfitOf(kindsOf(sample, replaced), key, value);
-    if (misfit !== undefined) throw new MisfitError(misfit);
-  }
-  await changeEntry(collection, { ...put, value });
+  valueOfText(structured);
+  return contentOfText(structured, 'structured');
 }
 
 /**

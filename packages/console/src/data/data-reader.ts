@@ -1,79 +1,14 @@
 import { KeySpace, type Pair, type RawClient, rawKeyPrefix } from '@flotilla/client';
-import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
+import { collectionPrefix, compareKeys } from '@flotilla/region';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { clusterKeyOf, type Entry, orderOfTexts, path, structuredText, tupleTextOf } from '@flotilla/transaction';
-import type { DataPage, DataRegion, DataValue, EntryFacts, PairView } from '../api/data.ts';
+import { clusterKeyOf, type Entry, kindsOf, sampleOf, structuredText, tupleTextOf } from '@flotilla/transaction';
+import type { DataKinds, DataRegion, DataValue, EntryFacts, PairView } from '../api/data.ts';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { fieldsOf, listedFieldsOf } from './document-fields.ts';
-import { type EntrySelection, lookupOf, whereOf } from './entry-selection.ts';
 
-const pairsOfPage = 100;
 /** The number of leading bytes of a value that a list shows. */
 const shownBytes = 256;
-
-/** One page of the keys that begin with `prefix`, behind `after` unless that is empty. */
-export async function readData(
-  client: RawClient,
-  prefix: Uint8Array,
-  after: Uint8Array,
-): Promise<Omit<DataPage, 'isEditable'>> {
-  // Only the prefix was checked against the permissions, so a cursor before it must not widen the range.
-  const start = after.length === 0 || compareKeys(after, prefix) < 0 ? prefix : successorOf(after);
-  return pageOf(client.scan({ start, end: prefixEnd(prefix), limit: pairsOfPage + 1 }), () => ({}));
-}
-
-/** One page of the selected entries, behind the previous page's last key unless `after` is empty. */
-export function readEntries(
-  collection: ByteCollection,
-  selection: EntrySelection,
-): Promise<Omit<DataPage, 'isEditable'>> {
-  const { after, column, index, offset, orderBy, prefix, reverse, total } = selection;
-  if (orderBy.length > 0 || (column ?? offset) !== undefined || total) return readListing(collection, selection);
-  if (index !== undefined) return readByIndex(collection, index, selection);
-  const rest = after.length === 0 ? {} : reverse ? { end: after } : { after };
-  const range = { prefix, reverse, limit: pairsOfPage + 1, ...rest, ...whereOf(selection) };
-  return pageOf(collection.scan(range), listedFactsOf);
-}
-
-async function readListing(
-  collection: ByteCollection,
-  selection: EntrySelection,
-): Promise<Omit<DataPage, 'isEditable'>> {
-  const { column, fields, index, last, offset, prefix, reverse } = selection;
-  const ofColumn = column === undefined ? [] : [{ [path(column)]: 'asc' } as const];
-  const orderBy = [...ofColumn, ...orderOfTexts(selection.orderBy)];
-  const asked = {
-    ...whereOf(selection),
-    orderBy,
-    offset,
-    total: selection.total,
-    reverse,
-    cursor: last[0],
-    limit: pairsOfPage,
-  };
-  const { cursor, entries, total } = await (index === undefined
-    ? collection.page({ ...asked, prefix })
-    : collection.by(index).page({ ...asked, ...(await lookupOf(collection, index, fields)).range }));
-  return {
-    ...(await pageOf(entries, listedFactsOf)),
-    ...(cursor !== undefined && { hasMore: true, last: [cursor] }),
-    ...(total !== undefined && { total }),
-  };
-}
-
-async function readByIndex(
-  collection: ByteCollection,
-  index: string,
-  selection: EntrySelection,
-): Promise<Omit<DataPage, 'isEditable'>> {
-  const { fields, last, reverse } = selection;
-  const { range } = await lookupOf(collection, index, fields);
-  const { cursor, entries } = await collection
-    .by(index)
-    .page({ ...range, reverse, ...whereOf(selection), cursor: last[0], limit: pairsOfPage });
-  const page = await pageOf(entries, listedFactsOf);
-  return cursor === undefined ? page : { ...page, hasMore: true, last: [cursor] };
-}
+const mostFieldNames = 100;
 
 /** The whole value of a collection's key, with its version and expiry. */
 export async function readEntry(collection: ByteCollection, key: Uint8Array): Promise<DataValue> {
@@ -86,7 +21,7 @@ export async function readEntry(collection: ByteCollection, key: Uint8Array): Pr
 /** One entry as a list shows it. */
 export async function readListedEntry(collection: ByteCollection, key: Uint8Array): Promise<PairView | null> {
   const entry = await collection.getEntry(key);
-  return (await pageOf(entry === undefined ? [] : [entry], listedFactsOf)).pairs[0] ?? null;
+  return entry === undefined ? null : listedEntryOf(entry);
 }
 
 /** The whole value of a key. */
@@ -109,16 +44,24 @@ export async function readRegionOfKey(
   return { regionId: found?.region.id ?? null };
 }
 
-async function pageOf<Found extends Pair>(
-  scan: AsyncIterable<Found> | Iterable<Found>,
-  factsOfPair: (pair: Found) => EntryFacts,
-): Promise<Omit<DataPage, 'isEditable'>> {
-  const pairs: PairView[] = [];
-  for await (const pair of scan) {
-    const shown = base64(pair.value.subarray(0, shownBytes));
-    pairs.push({ key: base64(pair.key), value: shown, valueBytes: pair.value.length, ...factsOfPair(pair) });
-  }
-  return { pairs: pairs.slice(0, pairsOfPage), hasMore: pairs.length > pairsOfPage };
+/** A raw key as a list shows it. */
+export function listedPairOf({ key, value }: Pair): PairView {
+  return { key: base64(key), value: base64(value.subarray(0, shownBytes)), valueBytes: value.length };
+}
+
+/** An entry as a list shows it. */
+export function listedEntryOf(entry: Entry<Uint8Array, Uint8Array>): PairView {
+  return { ...listedPairOf(entry), ...listedFactsOf(entry) };
+}
+
+/** What the first and last entries of a collection tell of it. */
+export async function readKinds(collection: ByteCollection): Promise<DataKinds> {
+  const sample = await sampleOf(collection);
+  const { keys, values } = kindsOf(sample);
+  // The two ends are read at the same time, and the columns must not depend on which one answers first.
+  const entries = sample.entries.toSorted((left, right) => compareKeys(left.key, right.key));
+  const names = entries.flatMap(({ value }) => listedFieldsOf(value)?.map(({ name }) => name) ?? []);
+  return { keys, values, fields: [...new Set(names)].slice(0, mostFieldNames) };
 }
 
 function listedFactsOf(entry: Entry<Uint8Array, Uint8Array>): EntryFacts {

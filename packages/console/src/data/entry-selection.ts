@@ -1,10 +1,19 @@
 // Which entries of a collection the Data page lists and counts.
-import { fieldsOfTexts, misfitOfWhere, sampleOf, whereOfTexts } from '@flotilla/transaction';
+import { boundOfTexts, sampleOf, whereOfTexts } from '@flotilla/transaction';
 import * as z from 'zod';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { bytes } from './data-change.ts';
 
 const texts = z.preprocess(parsedJson, z.array(z.string())).default([]);
+
+/** The schema of a page's `next` or `previous`: a place, and the side of it on which the wanted page lies. */
+export const pageCursor = z
+  .string()
+  .regex(/^(after|before)\./, 'is not the cursor of a page')
+  .transform((text) => ({ isBefore: text.startsWith('before'), place: text.slice(text.indexOf('.') + 1) }));
+
+/** A parsed `next` or `previous`. */
+export type PageCursor = z.infer<typeof pageCursor>;
 
 /** The schema of a query for entries. `DataPage` describes its parameters. */
 export const entrySelection = z.object({
@@ -16,6 +25,7 @@ export const entrySelection = z.object({
   reverse: z.stringbool().default(false),
   after: bytes.prefault(''),
   last: texts,
+  cursor: pageCursor.optional(),
   orderBy: texts,
   column: z.string().optional(),
   offset: z.string().regex(/^\d+$/).transform(Number).optional(),
@@ -30,12 +40,13 @@ export function whereOf({ where }: EntrySelection) {
   return where.length === 0 ? {} : { where: whereOfTexts(where) };
 }
 
-/** An index, and the range that its typed fields make. A single text is the field's beginning. */
+/** The range that typed fields make in an index, each taken as the kind that the index holds there. A single text is the field's beginning. */
 export async function lookupOf(collection: ByteCollection, index: string, fields: readonly string[]) {
-  const info = (await collection.indexes()).find(({ name }) => name === index);
-  const parts = await fieldsOfTexts(fields, async () => info);
-  const [first] = parts;
-  return { info, range: first === undefined ? {} : { prefix: parts.length === 1 ? first : parts } };
+  if (fields.length === 0) return {};
+  const [indexes, sample] = await Promise.all([collection.indexes(), sampleOf(collection.by(index))]);
+  const info = indexes.find(({ name }) => name === index);
+  const parts = await boundOfTexts(fields, info, sample, { keepsSpelling: true });
+  return { prefix: parts.length === 1 ? (parts[0] ?? null) : parts };
 }
 
 /** The number of all selected entries, on whichever page they are. */
@@ -46,27 +57,8 @@ export async function countEntries(
 ): Promise<number> {
   const { fields, index } = selection;
   if (index === undefined) return collection.count({ prefix: selection.prefix, ...whereOf(selection) }, { signal });
-  const { range } = await lookupOf(collection, index, fields);
+  const range = await lookupOf(collection, index, fields);
   return collection.by(index).count({ ...range, ...whereOf(selection) }, { signal });
-}
-
-/** The `warning` of a page, or nothing. It looks only at entries that the selection lists without its conditions, which the user may read. */
-export async function warningOf(collection: ByteCollection, selection: EntrySelection): Promise<{ warning?: string }> {
-  const { fields, index, prefix, where } = selection;
-  if (where.length === 0) return {};
-  const lookup = index === undefined ? undefined : await lookupOf(collection, index, fields);
-  const { entries } = await sampleOf({
-    scan: (range) =>
-      index === undefined
-        ? collection.scan({ ...range, prefix })
-        : collection.by(index).scan({ ...range, ...lookup?.range }),
-  });
-  const warning = misfitOfWhere(
-    selection.in,
-    whereOfTexts(where),
-    entries.map(({ value }) => value),
-  );
-  return warning === undefined ? {} : { warning };
 }
 
 /** A text that is no JSON stays as it is, for the schema to refuse. */

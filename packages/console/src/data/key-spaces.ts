@@ -1,6 +1,6 @@
 // What there is beside the raw keys. The node reads with its own rights, so each answer is narrowed to those of the sender.
 import { spanOfKey } from '@flotilla/security';
-import { collectionSizes, searchKey } from '@flotilla/transaction';
+import { collectionSizes, queueCollectionPrefix, searchKey } from '@flotilla/transaction';
 import type { DataElsewhere, DataSizes, DataSpaces } from '../api/data.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import { type Allows, readsPrefix, usesKey } from './key-permission.ts';
@@ -17,8 +17,15 @@ export async function readSpaces({ transactions }: ClusterAccess, allows: Allows
 /** The sizes of what a sender may read. */
 export async function readSizes({ transactions }: ClusterAccess, allows: Allows): Promise<DataSizes> {
   const all = allows({ type: 'area', area: 'collections' }) ? await collectionSizes(transactions) : [];
-  const sizes = all.filter(({ collection }) => allows(readsPrefix(collection, new Uint8Array(0))));
+  const sizes = all
+    .filter(({ collection }) => allows(readsPrefix(collection, new Uint8Array(0))))
+    .map((size) => ({ ...size, queue: queueOf(size.collection) }));
   return { sizes: sizes.sort((left, right) => right.approximateBytes - left.approximateBytes) };
+}
+
+/** The name of the queue whose records a collection holds; `undefined` for any other collection. */
+export function queueOf(collection: string): string | undefined {
+  return collection.startsWith(queueCollectionPrefix) ? collection.slice(queueCollectionPrefix.length) : undefined;
 }
 
 /** Where else a key exists. What cannot be read before `signal` aborts is left out. */

@@ -1,7 +1,7 @@
 // The routes of the Data page.
 import { Deadline, type Runtime } from '@flotilla/runtime';
-import { indexAsJson, indexText, kindsOf, sampleOf } from '@flotilla/transaction';
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { indexAsJson, indexText } from '@flotilla/transaction';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import type {
   DataCount,
@@ -10,6 +10,7 @@ import type {
   DataKinds,
   DataPage,
   DataTuple,
+  EntryCheck,
   FieldChanged,
 } from '../api/data.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
@@ -18,6 +19,7 @@ import {
   changeData,
   changeEntry,
   changeField,
+  checkEntry,
   dataDelete,
   dataPut,
   entryDelete,
@@ -25,10 +27,12 @@ import {
   fieldChange,
   putEntry,
 } from '../data/data-change.ts';
-import { readData, readEntries, readEntry, readListedEntry, readRegionOfKey, readValue } from '../data/data-reader.ts';
-import { countEntries, entrySelection, warningOf } from '../data/entry-selection.ts';
+import { readEntryPage, readRawPage } from '../data/data-pages.ts';
+import { readEntry, readKinds, readListedEntry, readRegionOfKey, readValue } from '../data/data-reader.ts';
+import { countEntries, entrySelection, pageCursor } from '../data/entry-selection.ts';
 import { type Allows, readsPrefix } from '../data/key-permission.ts';
-import { readElsewhere, readSizes, readSpaces } from '../data/key-spaces.ts';
+import { queueOf, readElsewhere, readSizes, readSpaces } from '../data/key-spaces.ts';
+import { warningOf } from '../data/selection-warning.ts';
 import { keyOfTupleText } from '../data/typed-tuple.ts';
 
 /** The dependencies of the routes. */
@@ -52,6 +56,7 @@ const ofCollection = z.never('needs in, the name of a collection').optional();
 const rawQuery = z.object({
   prefix: bytes.prefault(''),
   after: bytes.prefault(''),
+  cursor: pageCursor.optional(),
   index: ofCollection,
   where: ofCollection,
   reverse: ofCollection,
@@ -66,18 +71,19 @@ const tupleQuery = z.object({ text: z.string() });
 
 /** Adds the routes that read keys and values. */
 export function addDataReads(api: FastifyInstance, { access, allowsOf, isEditable, runtime }: DataRouteOptions): void {
-  api.get('/api/data', async ({ query }): Promise<DataPage> => {
+  api.get('/api/data', async ({ query }, reply): Promise<DataPage> => {
     if (space.parse(query).in === undefined) {
-      const { prefix, after } = rawQuery.parse(query);
-      return { ...(await readData(access().client, prefix, after)), isEditable };
+      return { ...(await readRawPage(access().client, rawQuery.parse(query))), isEditable };
     }
     const selection = entrySelection.parse(query);
-    const collection = access().collection(selection.in);
-    return { ...(await readEntries(collection, selection)), ...(await warningOf(collection, selection)), isEditable };
+    const [collection, queue] = [access().collection(selection.in), queueOf(selection.in)];
+    const page = await readEntryPage(collection, selection, untilClosed(reply));
+    const warning = await warningOf(collection, selection, page.pairs.length === 0);
+    return { ...page, ...(warning !== undefined && { warning }), isEditable: isEditable && queue === undefined, queue };
   });
   api.get('/api/data/count', async ({ query }, reply): Promise<DataCount> => {
     const selection = entrySelection.parse(query);
-    using deadline = new Deadline(runtime, { timeoutMs: countMs });
+    using deadline = new Deadline(runtime, { timeoutMs: countMs, signal: untilClosed(reply) });
     try {
       return { count: await countEntries(access().collection(selection.in), selection, deadline.signal) };
     } catch (error) {
@@ -88,8 +94,7 @@ export function addDataReads(api: FastifyInstance, { access, allowsOf, isEditabl
   api.get('/api/data/kinds', async (request): Promise<DataKinds> => {
     const { in: name } = inQuery.parse(request.query);
     if (!allowsOf(request)(readsPrefix(name, new Uint8Array(0)))) return {};
-    const { keys, values } = kindsOf(await sampleOf(access().collection(name)));
-    return { keys, values };
+    return readKinds(access().collection(name));
   });
   api.get('/api/data/indexes', async (request): Promise<DataIndexes> => {
     const { in: name } = inQuery.parse(request.query);
@@ -125,6 +130,9 @@ export function addDataChanges(changes: FastifyInstance, access: () => ClusterAc
     else await putEntry(access().collection(name), entryPut.parse(body));
     return {};
   });
+  changes.post('/api/data/check', { bodyLimit: maxBodyBytes }, ({ body }): Promise<EntryCheck> => {
+    return checkEntry(access().collection(inQuery.parse(body).in), entryPut.parse(body));
+  });
   changes.post('/api/data/field', { bodyLimit: maxBodyBytes }, async ({ body }): Promise<FieldChanged> => {
     const change = fieldChange.parse(body);
     const collection = access().collection(change.in);
@@ -137,4 +145,11 @@ export function addDataChanges(changes: FastifyInstance, access: () => ClusterAc
     else await changeEntry(access().collection(name), entryDelete.parse(body));
     return {};
   });
+}
+
+/** The page drops a request when its user types on, and the nodes should then stop their scan. */
+function untilClosed(reply: FastifyReply): AbortSignal {
+  const reading = new AbortController();
+  reply.raw.once('close', () => reading.abort());
+  return reading.signal;
 }

@@ -57,7 +57,8 @@ function demandsOfChange(path: string, body: unknown): readonly Demand[] {
   if (path === '/api/settings/preview') return [monitor];
   const asked = (body ?? {}) as Readonly<Record<string, unknown>>;
   if (path === '/api/queues/retry') return [usesQueue('read', queueOf(asked)), usesQueue('write', queueOf(asked))];
-  if (!['/api/data/put', '/api/data/delete', '/api/data/field'].includes(path)) return [{ type: 'admin' }];
+  if (!['/api/data/check', '/api/data/put', '/api/data/delete', '/api/data/field'].includes(path))
+    return [{ type: 'admin' }];
   return (['read', 'write'] as const).map((access) => usesKey(access, collectionOf(asked), bytesOf(asked['key'])));
 }
 
