@@ -1,6 +1,9 @@
 import './console.css';
 import './entry-table.css';
+import './states.css';
 import { render } from 'preact';
+import { catchLostFocus } from './lost-focus.ts';
 import { Shell } from './shell.tsx';
 
+catchLostFocus();
 render(<Shell />, document.body);

@@ -6,9 +6,9 @@ import { bytes, rate, whole } from './quantity.ts';
 /** One region: its replicas, and why they are where they are. */
 export function RegionDetailCard({ regionId }: { readonly regionId: number }) {
   const topic = `region:${regionId}` as const;
-  const { values, failures } = useLive<Record<typeof topic, RegionDetail>>([topic]);
+  const { values, error } = useLive<Record<typeof topic, RegionDetail>>([topic]);
   const detail = values[topic];
-  const failure = failures[topic];
+  const failure = error?.message;
   const card = useCardFocus();
   return (
     <section ref={card} tabIndex={-1} class="card" aria-labelledby="region-title">

@@ -1,41 +1,69 @@
 // Paths are relative to the page, which a reverse proxy may serve under a prefix.
+import { sentence } from './sentence.ts';
+import { source } from './source.ts';
 
-/** An answer other than 200. */
+/** The parameters of a GET request. Those that are `undefined` are left out. */
+export type Query = Readonly<Record<string, string | undefined>>;
+
+// Both are longer than the 10 s that the node waits for its cluster, so that the node's own reason arrives.
+const readTimeoutMs = 15_000;
+const changeTimeoutMs = 30_000;
+
+/** What the pages say about a server that is dead, hangs, or cannot be reached. */
+export const noAnswer = `This ${source} does not answer.`;
+
+/** Why a request has failed. The message is a whole sentence. */
 export class RequestError extends Error {
-  /** Whether the request itself is at fault, so that sending it again would not help. */
-  readonly isFinal: boolean;
-  /** Whether a write was refused that `force` would let through. */
-  readonly needsForce: boolean;
+  /** The HTTP status; `undefined` if no answer has come. */
+  readonly status: number | undefined;
+  /** The JSON of the answer, which may say more than the message. */
+  readonly body: unknown;
 
-  constructor(message: string, status: number) {
+  constructor(message: string, status?: number, body?: unknown) {
     super(message);
-    this.isFinal = status < 500;
-    this.needsForce = status === 422;
+    this.status = status;
+    this.body = body;
+  }
+
+  /** Whether the request was refused: nothing was changed, and sending it again would not help. */
+  get isFinal(): boolean {
+    return this.status !== undefined && this.status < 500;
+  }
+
+  /** Whether a write was refused that `force` would let through. */
+  get needsForce(): boolean {
+    return this.status === 422;
   }
 }
 
-/** Sends a POST request with a JSON body; rejects with the node's error message. */
-export async function post<Answer>(path: string, body: unknown): Promise<Answer> {
-  const response = await fetch(path, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json', 'x-flotilla-console': '1' },
-    body: JSON.stringify(body),
-  });
-  return answerOf(response);
-}
-
-/** Sends a GET request with those parameters that are defined; rejects with the node's error message. */
-export async function get<Answer>(
-  path: string,
-  query: Readonly<Record<string, string | undefined>> = {},
-): Promise<Answer> {
+/** Sends a GET request; rejects with a `RequestError`. */
+export function get<Answer>(path: string, query: Query = {}, signal?: AbortSignal): Promise<Answer> {
   const given = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]]));
-  return answerOf(await fetch(given.length === 0 ? path : `${path}?${new URLSearchParams(given)}`));
+  return send(given.length === 0 ? path : `${path}?${new URLSearchParams(given)}`, {}, readTimeoutMs, signal);
 }
 
-async function answerOf<Answer>(response: Response): Promise<Answer> {
-  if (response.ok) return (await response.json()) as Answer;
-  // A proxy whose node is away answers with a page of its own.
-  const { error } = (await response.json().catch(() => ({}))) as { readonly error?: string };
-  throw new RequestError(error ?? `the node answers ${response.status}`, response.status);
+/** Sends a POST request with a JSON body; rejects with a `RequestError`. */
+export function post<Answer>(path: string, body: unknown, signal?: AbortSignal): Promise<Answer> {
+  const headers = { 'content-type': 'application/json', 'x-flotilla-console': '1' };
+  return send(path, { method: 'POST', headers, body: JSON.stringify(body) }, changeTimeoutMs, signal);
+}
+
+async function send<Answer>(url: string, init: RequestInit, timeoutMs: number, signal?: AbortSignal): Promise<Answer> {
+  const timeout = AbortSignal.timeout(timeoutMs);
+  try {
+    const response = await fetch(url, { ...init, signal: signal ? AbortSignal.any([signal, timeout]) : timeout });
+    if (!response.ok) throw await errorOf(response);
+    return (await response.json()) as Answer;
+  } catch (error) {
+    throw error instanceof RequestError ? error : new RequestError(noAnswer);
+  }
+}
+
+/** The error that an answer other than 200 stands for. */
+export async function errorOf(response: Response): Promise<RequestError> {
+  const { status } = response;
+  const body = (await response.json().catch(() => undefined)) as { readonly error?: unknown } | null | undefined;
+  if (typeof body?.error === 'string') return new RequestError(sentence(body.error), status, body);
+  // A proxy answers with a page of its own.
+  return new RequestError(status >= 500 ? noAnswer : `The request was refused with the status ${status}.`, status);
 }

@@ -1,15 +1,17 @@
 import type { ComponentType } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect } from 'preact/hooks';
 import type { Playground } from '../src/api/playground.ts';
-import { useAnswer } from './answer.ts';
+import { usePlace } from './address.ts';
 import { CoordinationPage } from './coordination-page.tsx';
 import { DataBrowser } from './data-page.tsx';
 import { DecisionPage } from './decision-page.tsx';
 import { GlancePage } from './glance-page.tsx';
+import { OutcomeBar } from './outcome.tsx';
 import type { PageProps } from './page.ts';
 import { PlaygroundPage } from './playground-page.tsx';
 import { zone } from './quantity.ts';
 import { QueuePage } from './queue-page.tsx';
+import { useRead } from './read.ts';
 import { RegionPage } from './region-page.tsx';
 import { isOfDirectory, source } from './source.ts';
 import { TopPage } from './top-page.tsx';
@@ -41,8 +43,9 @@ const pages = isOfDirectory ? directoryPages : nodePages;
 
 /** The frame of all pages, with the navigation. */
 export function Shell() {
-  const { page, rest } = usePage();
-  const isPlayground = usePlayground();
+  const place = usePlace();
+  const page = pages.find(({ path }) => path === place.path) ?? (pages[0] as Page);
+  const isPlayground = Boolean(useRead<Playground>('api/playground').value?.nodes.length);
   const shown = pages.filter(({ path }) => path !== 'playground' || isPlayground);
   useEffect(() => {
     document.title = `${page.title} · Flotilla`;
@@ -65,37 +68,12 @@ export function Shell() {
       </header>
       <main tabIndex={-1}>
         <h1>{page.title}</h1>
-        <page.Content key={page.path} rest={rest} />
+        <page.Content key={page.path} rest={place.rest} />
+        <OutcomeBar />
       </main>
       <footer>
         Times are in {zone}. Everything here comes from this {source}; no request leaves it.
       </footer>
     </>
   );
-}
-
-/** Whether the node was started by a playground: only then is the Playground page offered. */
-function usePlayground(): boolean {
-  const answer = useAnswer<Playground>('api/playground', {});
-  return answer !== undefined && !(answer instanceof Error) && answer.nodes.length > 0;
-}
-
-function usePage(): { readonly page: Page; readonly rest: string } {
-  const [hash, setHash] = useState(location.hash);
-  useEffect(() => {
-    const onChange = (): void => setHash(location.hash);
-    addEventListener('hashchange', onChange);
-    return () => removeEventListener('hashchange', onChange);
-  }, []);
-  const [path, ...rest] = hash.replace(/^#\/?/, '').split('/');
-  return { page: pages.find((page) => page.path === path) ?? (pages[0] as Page), rest: decoded(rest.join('/')) };
-}
-
-/** Decodes a part of a URL; returns it unchanged if it is cut off within a character. */
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }

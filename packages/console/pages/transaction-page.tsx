@@ -1,11 +1,14 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { AbortResult, HoldingTransaction, Transactions } from '../src/api/transactions.ts';
-import { useAnswer } from './answer.ts';
+import { useChange } from './change.ts';
+import { ChangeDialog } from './change-controls.tsx';
 import { Column } from './column.tsx';
 import { Notice } from './notice.tsx';
 import { counted, span } from './quantity.ts';
-import { Question } from './question.tsx';
+import { useRead } from './read.ts';
 import { post } from './request.ts';
+import { sentence } from './sentence.ts';
+import { View } from './view.tsx';
 
 const intervalMs = 2_000;
 const mostRows = 200;
@@ -20,40 +23,48 @@ const outcomeTexts: Readonly<Record<AbortResult['outcome'], string>> = {
 
 /** The page with the transactions that hold locks or claims. Each viewer has a list of their own, so the page asks for it again and again. */
 export function TransactionPage() {
-  const [round, setRound] = useState(0);
   const [asked, setAsked] = useState<HoldingTransaction | undefined>(undefined);
-  const [news, setNews] = useState('');
-  const answer = useAnswer<Transactions>('api/transactions', {}, round);
-  const list = answer instanceof Error ? undefined : answer;
-  const askAgain = (): void => setRound((before) => before + 1);
-  useEffect(() => {
-    if (answer === undefined) return undefined;
-    const timer = setInterval(() => {
-      if (document.hidden) return;
-      // The next answer sets the next timer, so that requests do not pile up at a slow cluster.
-      clearInterval(timer);
-      askAgain();
-    }, intervalMs);
-    return () => clearInterval(timer);
-  }, [answer]);
-  const abort = async ({ id }: HoldingTransaction): Promise<void> => {
-    setAsked(undefined);
-    await post<AbortResult>('api/transactions/abort', { id }).then(
-      ({ outcome }) => setNews(`Transaction ${id} ${outcomeTexts[outcome]}`),
-      (error: Error) => setNews(`The abort has failed: ${error.message}`),
-    );
-    askAgain();
-  };
-  const more = (list?.transactions.length ?? 0) - mostRows;
+  const list = useRead<Transactions>('api/transactions', {}, { everyMs: intervalMs });
+  const abort = useChange({
+    send: (id: string) => post<AbortResult>('api/transactions/abort', { id }),
+    done: ({ outcome }, id) => `Transaction ${id} ${outcomeTexts[outcome]}`,
+    onDone: () => setAsked(undefined),
+  });
   return (
     <>
-      <Notice role="alert" text={answer instanceof Error ? answer.message : notesText(list)} />
-      <Notice role="status" text={news} />
-      {answer === undefined && <p class="soft">Asking the database …</p>}
-      {list?.transactions.length === 0 && list.isComplete && (
-        <p class="soft">No transaction holds a lock or a claim.</p>
+      <View reading={list} what="the transactions">
+        {(value) => <TransactionTable list={value} onAbort={setAsked} />}
+      </View>
+      {asked !== undefined && (
+        <ChangeDialog
+          change={abort}
+          title="Abort this transaction?"
+          confirm="Abort it"
+          onConfirm={() => abort.start(asked.id)}
+          onClose={() => setAsked(undefined)}
+        >
+          <p>
+            Transaction {asked.id} of {asked.client?.text ?? 'an unknown client'} is rolled back, and its program gets
+            an error. If it has committed meanwhile, all its writes stay.
+          </p>
+        </ChangeDialog>
       )}
-      {list !== undefined && list.transactions.length > 0 && (
+    </>
+  );
+}
+
+interface TableProps {
+  readonly list: Transactions;
+  readonly onAbort: (transaction: HoldingTransaction) => void;
+}
+
+function TransactionTable({ list: { isComplete, isEditable, notes, transactions }, onAbort }: TableProps) {
+  const more = transactions.length - mostRows;
+  return (
+    <>
+      <Notice role="alert" text={notes.map(sentence).join(' ')} />
+      {transactions.length === 0 && isComplete && <p class="soft">No transaction holds a lock or a claim.</p>}
+      {transactions.length > 0 && (
         <div class="scroll">
           <table class="transactions" aria-label="Transactions that hold locks or claims">
             <thead>
@@ -66,33 +77,16 @@ export function TransactionPage() {
               </tr>
             </thead>
             <tbody>
-              {list.transactions.slice(0, mostRows).map((transaction) => (
-                <Row key={transaction.id} transaction={transaction} onAbort={list.isEditable ? setAsked : undefined} />
+              {transactions.slice(0, mostRows).map((transaction) => (
+                <Row key={transaction.id} transaction={transaction} onAbort={isEditable ? onAbort : undefined} />
               ))}
             </tbody>
           </table>
         </div>
       )}
       {more > 0 && <p class="soft">The table leaves out {counted(more, 'younger transaction')}.</p>}
-      {asked !== undefined && (
-        <Question
-          title="Abort this transaction?"
-          answer="Abort it"
-          onAnswer={() => void abort(asked)}
-          onCancel={() => setAsked(undefined)}
-        >
-          <p>
-            Transaction {asked.id} of {asked.client?.text ?? 'an unknown client'} is rolled back, and its program gets
-            an error. If it has committed meanwhile, all its writes stay.
-          </p>
-        </Question>
-      )}
     </>
   );
-}
-
-function notesText(list: Transactions | undefined): string {
-  return (list?.notes ?? []).map((note) => `${note.charAt(0).toUpperCase()}${note.slice(1)}.`).join(' ');
 }
 
 interface RowProps {

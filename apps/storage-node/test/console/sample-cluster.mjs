@@ -15,10 +15,9 @@ import { until } from '../../../discovery/test/sample-registry.mjs';
 const binOf = (app) => fileURLToPath(new URL(`../../../${app}`, import.meta.url));
 const schedulerBin = binOf('scheduler/bin/flotilla-scheduler.js');
 const nodeBin = binOf('storage-node/bin/flotilla-node.js');
-const stores = 3;
 
 /** Starts the cluster; resolves when every node is ready and every region has its replicas. */
-export async function startSampleCluster({ regionBytes = 64 * 1024 } = {}) {
+export async function startSampleCluster({ stores = 3, regionBytes = 64 * 1024, optionsOfNode = () => ({}) } = {}) {
   const directory = await mkdtemp(join(tmpdir(), 'flotilla-console-'));
   const ports = await findFreePorts(2 + 2 * stores);
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
@@ -43,6 +42,7 @@ export async function startSampleCluster({ regionBytes = 64 * 1024 } = {}) {
       'split-check-interval-ms': 500,
       'region-heartbeat-interval-ms': 500,
       'store-heartbeat-interval-ms': 500,
+      ...optionsOfNode(number),
     });
   };
   const numbers = Array.from({ length: stores }, (_, index) => index + 1);
