@@ -40,6 +40,15 @@ test('lines are compared by their longest common part', () => {
   expect(shownLines('a\nb', 'b\na')).toEqual(['-a', ' b', '+a']);
 });
 
+test('a short text is compared with a long one line by line', () => {
+  const long = Array.from({ length: 5_000 }, (_, number) => `line ${number % 2_500}`);
+  const short = long.filter((_, number) => number % 500 === 250);
+  const kept = (before: string[], after: string[]) =>
+    lineDiff(before.join('\n'), after.join('\n')).flatMap(({ type, line }) => (type === 'same' ? [line] : []));
+  expect(kept(short, long)).toEqual(short);
+  expect(kept(long, short)).toEqual(short);
+});
+
 test('texts too large to compare are replaced whole between common beginning and end', () => {
   expect(shownLines('a\nb\nc\nz', 'a\nc\nb\nz', 8)).toEqual([' a', '-b', '-c', '+c', '+b', ' z']);
 });
