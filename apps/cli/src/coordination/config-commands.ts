@@ -51,7 +51,7 @@ export const configList: Command<{ readonly prefix: string }> = (context, { pref
   withCoordinator(context, async (coordinator) => {
     const { values } = await coordinator.configCenter().list(prefix, { signal: context.interrupt });
     for (const found of values) {
-      const line = context.options.json ? jsonText(found) : tsv(found.key, String(found.version), found.value);
+      const line = context.options.json ? jsonText(found) : tsv(found.key, String(found.version), textOf(found));
       await context.terminal.write(`${line}\n`);
     }
     return exitCode.ok;
@@ -114,8 +114,11 @@ export const configWatch: Command<ConfigWatchArguments> = (context, { key, prefi
 function changeLines(change: ConfigChange, asJson: boolean): string {
   if (asJson) return `${jsonText(change)}\n`;
   const { type, version } = change;
-  if (type !== 'reset') return `${tsv(type, change.key, String(version), change.newValue ?? '')}\n`;
-  const values = change.values.map((found) => tsv('value', found.key, String(found.version), found.value));
+  if (type !== 'reset') {
+    const text = change.unreadable === undefined ? (change.newValue ?? '') : encryptedMark;
+    return `${tsv(type, change.key, String(version), text)}\n`;
+  }
+  const values = change.values.map((found) => tsv('value', found.key, String(found.version), textOf(found)));
   return `${[tsv(type, '', String(version), ''), ...values].join('\n')}\n`;
 }
 
@@ -123,11 +126,19 @@ async function historyTable({ terminal }: CommandContext, versions: readonly Con
   const [{ TextTable }, { shortened }] = await Promise.all([import('../text-table.ts'), import('../text-width.ts')]);
   const names = ['version', 'type', 'time', 'author', 'comment', 'value'];
   const table = new TextTable(terminal, names, { freeText: ['author', 'comment', 'value'] });
-  for (const { version, type, createTime, author, comment, value } of versions) {
-    const shown = shortened((value ?? '').replaceAll(/\s+/g, ' '), shownColumns);
+  for (const found of versions) {
+    const { version, type, createTime, author, comment } = found;
+    const shown = shortened(textOf(found).replaceAll(/\s+/g, ' '), shownColumns);
     table.push(String(version), type, createTime.toISOString(), author ?? '', comment ?? '', shown);
   }
   return table.toString();
+}
+
+/** Stands for a value that only a program with its `encryptionKeys` can read. */
+const encryptedMark = '(encrypted)';
+
+function textOf(found: ConfigValue | ConfigVersion): string {
+  return found.unreadable === undefined ? (found.value ?? '') : encryptedMark;
 }
 
 /** Enough of a value to know it by. */

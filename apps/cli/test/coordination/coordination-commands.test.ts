@@ -1,3 +1,4 @@
+import { create } from '@flotilla/coordination';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { until } from '../../../../packages/test-harness/test/until.ts';
 import { CommandBench } from '../run-command.ts';
@@ -48,6 +49,27 @@ test('config get of a key without value exits with 1', async () => {
   expect(await run('config', 'get', 'none')).toMatchObject({ code: 1, output: '' });
   expect(await run('config', 'delete', 'none')).toMatchObject({ code: 1 });
   expect(await run('config', 'history', 'none')).toMatchObject({ code: 1 });
+});
+
+test('an encrypted value is marked among the others, and is not overwritten in clear', async () => {
+  const first = (await run('config', 'set', 'a', 'clear')).output.trim();
+  const encryptionKeys = [{ id: 'k', key: new Uint8Array(32) }];
+  await using keyed = await create({ backend: await bench.backend(), encryptionKeys });
+  const { version } = await keyed.configCenter().set('a', 'sesame');
+  const last = (await run('config', 'set', 'b', 'plain')).output.trim();
+  const listed = `a\t${version}\t(encrypted)\nb\t${last}\tplain\n`;
+  expect(await run('config', 'list')).toMatchObject({ code: 0, output: listed });
+  const [hidden] = json((await run('config', 'list', '--json')).output);
+  expect(hidden).toMatchObject({ key: 'a', unreadable: expect.stringContaining('is encrypted') });
+  expect(hidden).not.toHaveProperty('value');
+  expect((await run('config', 'history', 'a')).output).toMatch(/clear.*\(encrypted\)/s);
+  for (const verb of ['set', 'rollback']) {
+    expect((await run('config', verb, 'a', first)).errors).toContain('would store it in clear');
+  }
+  const isWhole = (output: string) => output.includes('plain');
+  const { ended, terminal } = await runUntil(isWhole, 'config', 'watch', '', '--prefix', '--from', first);
+  await ended;
+  expect(terminal.output).toContain(`update\ta\t${version}\t(encrypted)\ncreate\tb`);
 });
 
 test('a value comes from standard input, and has to be text', async () => {

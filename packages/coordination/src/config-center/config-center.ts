@@ -138,17 +138,17 @@ export class ConfigCenter {
     });
   }
 
-  /** The value as it stands; `undefined` when there is none. */
+  /** The value as it stands; `undefined` when there is none. @throws {ValidationError} when it cannot be decrypted. */
   async get(key: string, given: ConfigCallOptions = {}): Promise<ConfigValue | undefined> {
     const options = checkOptionsOf.get(given);
     const { backend, layout } = this.#parts;
     const { kvs } = await withCoordinationErrors(`reading ${shown(key)}`, () =>
       backend.range({ key: layout.valueKey(this.#full(key)) }, this.#steps(options)()),
     );
-    return kvs[0] === undefined ? undefined : this.#decode(kvs[0]);
+    return kvs[0] === undefined ? undefined : readable(this.#decode(kvs[0]));
   }
 
-  /** All values whose keys begin with `prefix`, in key order, and the revision they were read at. */
+  /** All values whose keys begin with `prefix`, in key order, and the revision they were read at. Some may be `unreadable`. */
   async list(
     ...args: [] | [prefix: string, options?: ConfigCallOptions | undefined]
   ): Promise<{ readonly values: readonly ConfigValue[]; readonly version: bigint }> {
@@ -175,7 +175,8 @@ export class ConfigCenter {
   /**
    * Sets a value, as an atomic compare-and-set when `version` is given.
    *
-   * @throws {VersionConflictError} with code `conflict`; {ValidationError} when a schema refuses the value.
+   * @throws {VersionConflictError} with code `conflict`; {ValidationError} when a schema refuses the value, or when the
+   *   stored value is encrypted and this one would not be.
    */
   async set(key: string, value: string, given: ConfigSetOptions = {}): Promise<ConfigValue> {
     const options = checkOptionsOf.set(given);
@@ -243,7 +244,7 @@ export class ConfigCenter {
   async #version(key: string, version: bigint, next: () => CallOptions): Promise<ConfigVersion> {
     const range = { minModRevision: version, maxModRevision: version };
     const [found] = await this.#versions(key, range, next);
-    if (found !== undefined) return found;
+    if (found !== undefined) return readable(found);
     throw new ValidationError(`version: ${shown(key)} has no version ${version} in its history`);
   }
 
@@ -299,7 +300,7 @@ export class ConfigCenter {
   /** A stored value, named as this view names it. */
   #decode(kv: KeyValue): ConfigValue {
     const { layout, records } = this.#parts;
-    return { ...records.decodeValue(layout.keyOfValue(kv.key), kv), key: this.#keyOf(kv) };
+    return records.decodeValue(layout.keyOfValue(kv.key), kv, this.#keyOf(kv));
   }
 
   #keyOf(kv: KeyValue): string {
@@ -317,7 +318,7 @@ export class ConfigCenter {
     const { kvs } = await withCoordinationErrors(`reading the history of ${shown(key)}`, () =>
       backend.range({ ...layout.versionRange(full), ...filter, sort }, next()),
     );
-    return kvs.map((kv) => ({ ...records.decodeVersion(full, kv), key })).reverse();
+    return kvs.map((kv) => records.decodeVersion(full, kv, key)).reverse();
   }
 
   #write(operations: readonly ConfigOperation[], options: ConfigCallOptions & WriteNote, next = this.#steps(options)) {
@@ -373,6 +374,11 @@ function sizeComplaint(writes: readonly ConfigWrite[], cause: unknown): Validati
     `${shown(largest?.key ?? '')} is too large: ${what} ${total} bytes; the limit is ${safeValueBytes}`,
     { cause },
   );
+}
+
+function readable<Found extends ConfigValue | ConfigVersion>(found: Found): Found {
+  if (found.unreadable !== undefined) throw new ValidationError(found.unreadable);
+  return found;
 }
 
 function shown(key: string): string {

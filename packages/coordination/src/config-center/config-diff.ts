@@ -19,7 +19,8 @@ export function diffVersions(from: ConfigVersion, to: ConfigVersion): ConfigDiff
   return { from, to, lines: linesBetween(from.value, to.value), json };
 }
 
-function linesBetween(before: string | undefined, after: string | undefined): LineChange[] {
+/** Compares two values line by line; `undefined` stands for no value. */
+export function linesBetween(before: string | undefined, after: string | undefined): LineChange[] {
   if (before !== undefined && after !== undefined) return lineDiff(before, after);
   const type = before === undefined ? 'added' : 'removed';
   return (before ?? after)?.split('\n').map((line) => ({ type, line })) ?? [];

@@ -2,6 +2,7 @@ import type { KeyValue } from '../backend/key-value.ts';
 import { ValidationError } from '../coordination-error.ts';
 import type { ConfigValue, ConfigVersion } from './config-value.ts';
 import { isValueRecord, isVersionRecord, type RecordContent } from './record-shape.ts';
+import { withUnreadable } from './unreadable-value.ts';
 import type { ValueCipher } from './value-cipher.ts';
 
 /** The size up to which any value fits: base64 adds a third, and a write of at most 1.5 MiB holds the value twice. */
@@ -44,21 +45,27 @@ export class ConfigRecords {
     return encode({ type, ...(value === undefined ? {} : this.#content(key, value)), time, author, comment });
   }
 
-  /** A value that another tool wrote is its whole text, without times. @throws {ValidationError} as `ValueCipher.open` does. */
-  decodeValue(key: string, kv: KeyValue): ConfigValue {
+  /** Decodes the value of `key`, which the result calls `name`. A value that another tool wrote is its whole text, without times. */
+  decodeValue(key: string, kv: KeyValue, name = key): ConfigValue {
     const record = jsonOf(kv.value);
-    if (!isValueRecord(record)) return foreignValue(key, kv);
+    if (!isValueRecord(record)) return foreignValue(name, kv);
     const { createTime, updateTime, author, comment, metadata } = record;
-    return {
-      key,
-      value: this.#valueOf(key, record),
+    return this.#withValue(key, record, {
+      key: name,
       version: kv.modRevision,
       createTime: new Date(createTime),
       updateTime: new Date(updateTime),
       author,
       comment,
       metadata: metadata ?? {},
-    };
+    });
+  }
+
+  /** Whether a write over this stored value would put clear text in the place of an encrypted one. */
+  wouldExpose(kv: KeyValue): boolean {
+    if (this.#cipher !== undefined) return false;
+    const record = jsonOf(kv.value);
+    return isValueRecord(record) && record.sealed !== undefined;
   }
 
   /** The creation time of a key, which can be read without decrypting the value. */
@@ -67,8 +74,8 @@ export class ConfigRecords {
     return new Date(isValueRecord(record) ? record.createTime : 0);
   }
 
-  /** @throws {ValidationError} when the record is not a version, or cannot be decrypted. */
-  decodeVersion(key: string, kv: KeyValue): ConfigVersion {
+  /** @throws {ValidationError} when the record is not a version. */
+  decodeVersion(key: string, kv: KeyValue, name = key): ConfigVersion {
     const record = jsonOf(kv.value);
     if (!isVersionRecord(record)) {
       throw new ValidationError(
@@ -76,15 +83,17 @@ export class ConfigRecords {
       );
     }
     const { type, time, author, comment } = record;
-    return {
-      key,
-      version: kv.modRevision,
-      type,
-      value: type === 'delete' ? undefined : this.#valueOf(key, record),
-      createTime: new Date(time),
-      author,
-      comment,
-    };
+    const rest = { key: name, version: kv.modRevision, type, createTime: new Date(time), author, comment };
+    return type === 'delete' ? { ...rest, value: undefined } : this.#withValue(key, record, rest);
+  }
+
+  #withValue<Rest extends { readonly key: string }>(key: string, content: RecordContent, rest: Rest) {
+    try {
+      return Object.assign({ key: rest.key, value: this.#valueOf(key, content) }, rest);
+    } catch (error) {
+      if (!(error instanceof ValidationError)) throw error;
+      return withUnreadable(rest, 'value', error);
+    }
   }
 
   #content(key: string, value: string): RecordContent {

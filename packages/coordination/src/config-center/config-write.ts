@@ -1,6 +1,7 @@
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { Compare, Operation, OperationResult } from '../backend/transaction.ts';
+import { ValidationError } from '../coordination-error.ts';
 import type { ConfigCenterConfig } from './config.ts';
 import type { ConfigLayout } from './config-layout.ts';
 import type { ConfigRecords, WriteNote } from './config-record.ts';
@@ -116,6 +117,11 @@ interface WritePlan {
 function planWrite(context: WriteContext, write: ConfigWrite, state: KeyState, note: WriteNote): WritePlan {
   const { layout, records } = context;
   const { key, value, metadata } = write;
+  if (value !== undefined && state.value !== undefined && records.wouldExpose(state.value)) {
+    throw new ValidationError(
+      `configuration ${JSON.stringify(key)} is encrypted, and this write would store it in clear; write it from a program that has encryptionKeys, or delete it first`,
+    );
+  }
   const updateTime = context.now();
   const createTime = state.value === undefined ? updateTime : records.createTimeOf(state.value);
   const valueKey = layout.valueKey(key);

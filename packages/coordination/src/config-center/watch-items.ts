@@ -1,6 +1,8 @@
 import type { KeyValue } from '../backend/key-value.ts';
+import { ValidationError } from '../coordination-error.ts';
 import type { ConfigChange, ConfigValue } from './config-value.ts';
 import type { WatchItems } from './config-watch.ts';
+import { withUnreadable } from './unreadable-value.ts';
 
 /** Gives a stored value, with its key as the watch's reader names it. */
 type Decode = (kv: KeyValue) => ConfigValue;
@@ -15,12 +17,16 @@ export function changeItems(
     ofState: (kvs, version) => [{ type: 'reset', values: kvs.map(decode), version, timestamp: now() }],
     ofEvent({ type, kv, previous }) {
       const version = kv.modRevision;
-      const oldValue = previous === undefined ? undefined : decode(previous).value;
+      const before = previous && decode(previous);
+      const oldValue = before?.unreadable === undefined ? before?.value : undefined;
       // A deletion brings the key alone.
       if (type === 'delete') return { type, key: keyOf(kv), oldValue, newValue: undefined, version, timestamp: now() };
-      const { key, value, updateTime } = decode(kv);
+      const found = decode(kv);
+      const { key, unreadable, updateTime } = found;
       const timestamp = updateTime.getTime() === 0 ? now() : updateTime;
-      return { type: kv.version === 1n ? 'create' : 'update', key, oldValue, newValue: value, version, timestamp };
+      const change = { type: kv.version === 1n ? 'create' : 'update', key, oldValue } as const;
+      if (unreadable === undefined) return { ...change, newValue: found.value, version, timestamp };
+      return withUnreadable({ ...change, version, timestamp }, 'newValue', new ValidationError(unreadable));
     },
   };
 }

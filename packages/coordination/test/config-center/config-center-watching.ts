@@ -233,4 +233,41 @@ export function viewTests(
     for (const { value } of kvs) expect(Buffer.from(value).toString()).not.toMatch(/sesame|open/);
     await expect(centerOf().get('a')).rejects.toThrow(/is encrypted, and no key was given/);
   });
+
+  test('a value that cannot be decrypted fails only its own read, in lists, histories and watches', async () => {
+    const keyed = centerOf({ encryptionKeys: [{ id: 'k', key: new Uint8Array(32).fill(7) }] });
+    const center = centerOf();
+    const watch = kept(center.watchPrefix(''));
+    await watch.ready();
+    await center.set('a', 'clear');
+    const { version } = await keyed.set('a', 'sesame');
+    await center.set('b', 'plain');
+    const unreadable = 'configuration "a" is encrypted, and no key was given';
+    const { values } = await center.list();
+    expect(values).toMatchObject([{ key: 'a', version, unreadable }, { value: 'plain' }]);
+    expect(() => values[0]?.value).toThrow(unreadable);
+    const history = await center.getHistory('a');
+    expect(history).toMatchObject([{ value: 'clear' }, { version, unreadable }]);
+    expect(() => history[1]?.value).toThrow(unreadable);
+    await expect(center.getHistoryVersion('a', version)).rejects.toThrow(unreadable);
+    await center.delete('a');
+    const changes = await take(watch, 4);
+    expect(changes).toMatchObject([{ newValue: 'clear' }, { unreadable }, { newValue: 'plain' }, { type: 'delete' }]);
+    expect(() => changes.map((change) => change.type !== 'reset' && change.newValue)).toThrow(unreadable);
+  });
+
+  test('an encrypted value is not overwritten in clear, unless it is deleted first', async () => {
+    const keyed = centerOf({ encryptionKeys: [{ id: 'k', key: new Uint8Array(32).fill(7) }] });
+    const center = centerOf();
+    const first = await center.set('a', 'clear');
+    const { version } = await keyed.set('a', 'sesame');
+    const refusal = /would store it in clear/;
+    await expect(center.set('a', 'x', { version })).rejects.toThrow(refusal);
+    await expect(center.rollback('a', first.version)).rejects.toThrow(refusal);
+    const both = ['b', 'a'].map((key) => ({ type: 'set', key, value: 'x' }) as const);
+    await expect(center.transact(both)).rejects.toThrow(refusal);
+    expect((await keyed.list()).values).toMatchObject([{ value: 'sesame', version }]);
+    await center.delete('a');
+    await center.set('a', 'x');
+  });
 }
