@@ -38,9 +38,10 @@ export {
   type ConfigOperation,
   maxConfigOperations,
 } from './config-center/config-center.ts';
-export type { ConfigDiff } from './config-center/config-diff.ts';
+export { type ConfigDiff, linesBetween } from './config-center/config-diff.ts';
+export { ConfigLayout } from './config-center/config-layout.ts';
 export type { ConfigCallOptions, ConfigSetOptions, ConfigWriteOptions } from './config-center/config-options.ts';
-export type { WriteNote } from './config-center/config-record.ts';
+export { ConfigRecords, type WriteNote } from './config-center/config-record.ts';
 export type { ConfigSchemaRule } from './config-center/config-schema.ts';
 export {
   type ConfigChange,
@@ -134,6 +135,7 @@ export type { LineOptions } from './lock/line-options.ts';
 export type { GuardedPutOptions, Lock, LockCallOptions, ReentrantLock } from './lock/lock.ts';
 export { NotHeldError } from './lock/lock-error.ts';
 export { MultiLock } from './lock/multi-lock.ts';
+export { candidatePrefix } from './lock/program-name.ts';
 export { Permit, type PermitOptions, Semaphore } from './lock/semaphore.ts';
 export { runTransaction, type SoftwareTransactionOptions, type TransactionBody } from './lock/software-transaction.ts';
 export { TokenFence } from './lock/token-fence.ts';

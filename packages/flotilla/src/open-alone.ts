@@ -24,7 +24,7 @@ export async function openAlone(
   if (archive !== undefined) await local.startArchive(archive, true);
   await local.beginServing();
   const { localStore, schedulerClient, sessions } = local;
-  const runtime = createSystemRuntime({ logger: silentLogger });
+  const runtime = createSystemRuntime({ logger: silentLogger, clientName: options.name });
   const reach = { runtime, schedulerClient, localStore };
   const database = databaseOver(reach, {
     timeoutMs,

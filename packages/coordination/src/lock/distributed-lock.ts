@@ -9,6 +9,7 @@ import type { Lock, ReentrantLock } from './lock.ts';
 import { NotHeldError } from './lock-error.ts';
 import { MultiLock } from './multi-lock.ts';
 import { OwnedLock } from './owned-lock.ts';
+import { programName } from './program-name.ts';
 
 /** The dependencies of locks. */
 export interface DistributedLockOptions extends LineOptions {
@@ -20,7 +21,7 @@ export interface DistributedLockOptions extends LineOptions {
 export interface AcquireOptions extends ScopeOptions {
   /** The longest that the lock outlasts its holder's process, at least 1; the default of these locks unless given. */
   readonly ttlMs?: Milliseconds | undefined;
-  /** The owner of the lock: stored with the lock for people to read, and compared by `acquireReentrant`; `host:pid` unless given. */
+  /** The owner of the lock: stored with the lock for people to read, and compared by `acquireReentrant`; the program's name and `host:pid` unless given. */
   readonly owner?: string | undefined;
 }
 
@@ -191,7 +192,7 @@ export class DistributedLock implements AsyncDisposable {
   }
 
   async #stand(key: string, kind: PlaceKind, options: AcquireOptions, onlyIfFree: boolean): Promise<Lock | undefined> {
-    const { owner = this.#options.runtime.processName?.() ?? '', ...bounds } = options;
+    const { owner = programName(this.#options.runtime), ...bounds } = options;
     const name = lineName(this.#options.keyPrefix ?? '/locks', key);
     const place = { name, kind, value: Buffer.from(owner) };
     const wanted = { ...bounds, what: `the lock ${JSON.stringify(key)}`, place, onlyIfFree };

@@ -10,6 +10,7 @@ import { rivalsOf } from './line-layout.ts';
 import { type LineOptions, lineName } from './line-options.ts';
 import type { LockCallOptions } from './lock.ts';
 import { firstInLine } from './place-in-line.ts';
+import { candidatePrefix, programName } from './program-name.ts';
 import { SessionHold, type SessionHoldOptions } from './session-hold.ts';
 
 /** The leader, as it is stored. */
@@ -101,7 +102,8 @@ export class Election implements AsyncDisposable {
     const options = checkOptionsOf.campaign(given);
     const what = `the leadership of ${JSON.stringify(this.election)}`;
     const place = { name: this.#name, kind: 'exclusive', value: Buffer.from(value) } as const;
-    const leadership = await this.#tracker.acquire({ ...options, what, place }, (hold) => {
+    const onLease = (leaseId: bigint): void => this.#tellName(leaseId);
+    const leadership = await this.#tracker.acquire({ ...options, what, place, onLease }, (hold) => {
       return new Leadership(this.election, hold);
     });
     assert(leadership !== undefined, 'a wait ends with the leadership or with an error');
@@ -170,6 +172,16 @@ export class Election implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** Stores the name of a program that has one. The name is only for people, so no campaign waits for it or fails without it. */
+  #tellName(leaseId: bigint): void {
+    const { backend, keyPrefix, runtime } = this.#options;
+    if (!runtime.describeClient?.().name || keyPrefix !== undefined) return;
+    const key = Buffer.from(candidatePrefix + leaseId.toString(16));
+    backend.put({ key, value: Buffer.from(programName(runtime)), leaseId }).catch((error: unknown) => {
+      runtime.logger.debug('the name of a candidate was not stored', { election: this.election, error });
+    });
   }
 
   /** Yields a leader's proclamations from a revision on, until its leadership ends or the history is compacted. */

@@ -19,6 +19,7 @@ export interface Wanted extends ScopeOptions {
   /** Acquires only if that needs no waiting. */
   readonly onlyIfFree?: boolean;
   readonly enter?: LineRequest['enter'];
+  readonly onLease?: LineRequest['onLease'];
 }
 
 const checkCloseOptions = closeOptionCheck('close');
@@ -49,13 +50,13 @@ export class HoldTracker implements AsyncDisposable {
     make: (options: SessionHoldOptions) => Hold,
   ): Promise<Hold | undefined> {
     const { backend, runtime, renewIntervalMs } = this.options;
-    const { what, place, enter, signal, timeoutMs, onlyIfFree = false } = wanted;
+    const { what, place, enter, onLease, signal, timeoutMs, onlyIfFree = false } = wanted;
     const ttlMs = wanted.ttlMs ?? this.options.defaultTtlMs ?? defaultTtlMs;
     const onAbandoned = (tidying: Promise<void>): void => {
       this.#tidying.add(tidying);
       void tidying.then(() => this.#tidying.delete(tidying));
     };
-    const stand = { backend, runtime, what, place, closed: this.#closed.signal, onAbandoned, enter };
+    const stand = { backend, runtime, what, place, closed: this.#closed.signal, onAbandoned, enter, onLease };
     const options = await namingCaller(standInLine(stand, { signal, timeoutMs, ttlMs, renewIntervalMs }, onlyIfFree));
     return options === undefined ? undefined : this.keep(make(options));
   }

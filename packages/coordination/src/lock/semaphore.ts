@@ -9,6 +9,7 @@ import { awaitChange } from './await-change.ts';
 import { HoldTracker } from './hold-tracker.ts';
 import { leaseKeysOf } from './line-layout.ts';
 import { type LineOptions, lineName } from './line-options.ts';
+import { programName } from './program-name.ts';
 import { SessionHold, type SessionHoldOptions } from './session-hold.ts';
 import type { HeldKey, Turn } from './stand-in-line.ts';
 
@@ -16,7 +17,7 @@ import type { HeldKey, Turn } from './stand-in-line.ts';
 export interface PermitOptions extends ScopeOptions {
   /** The longest that the permit outlasts its process, at least 1; the default of the semaphore unless given. */
   readonly ttlMs?: Milliseconds | undefined;
-  /** Stored with the permit, for people to read; `host:pid` unless given. */
+  /** Stored with the permit, for people to read; the program's name and `host:pid` unless given. */
   readonly owner?: string | undefined;
 }
 
@@ -95,7 +96,7 @@ export class Semaphore implements AsyncDisposable {
   }
 
   #stand(options: PermitOptions, onlyIfFree: boolean): Promise<Permit | undefined> {
-    const { owner = this.#options.runtime.processName?.() ?? '', ...bounds } = options;
+    const { owner = programName(this.#options.runtime), ...bounds } = options;
     const value = Buffer.from(owner);
     const place = { name: `${this.#name}/queue`, kind: 'exclusive', value } as const;
     const what = `a permit of ${JSON.stringify(this.semaphore)}`;

@@ -36,6 +36,8 @@ export interface LineRequest {
   readonly closed: AbortSignal;
   /** Called with the pending removal of the place after a wait was abandoned. */
   readonly onAbandoned: (tidying: Promise<void>) => void;
+  /** Called with each lease that a place is about to be attached to. */
+  readonly onLease?: ((leaseId: bigint) => void) | undefined;
   /**
    * The last step for lines where the first place is not yet the hold, as with semaphores. Returns the key that is held in the end, or
    * `undefined` when `onlyIfFree` is set and nothing is free.
@@ -88,6 +90,7 @@ export async function standInLine(
       throw error;
     });
     try {
+      stand.onLease?.(session.leaseId);
       if (early?.removal !== undefined) {
         stand.onAbandoned(early.removal);
         // The new place must not stand behind the abandoned one.

@@ -25,13 +25,14 @@ export function mergeLoad(
   const total = new Sum(undefined);
   const spaces = new Map<string, Sum<ReturnType<typeof viewOfSpace>>>();
   const clients = new Map<string, Sum<{ client: ClientInfo | undefined; uses: Map<string, number> }>>();
+  const named = namerOf(stores);
   for (const { load } of stores) {
     for (const { space = noSpace, tally } of load.spaces) {
       const view = viewOfSpace(space, indexNames);
       sumOf(spaces, JSON.stringify(view), view).add(tally, load);
     }
     for (const row of load.clients) {
-      const client = row.client && boundedClient(row.client);
+      const client = row.client && named(row.client);
       const sum = sumOf(clients, JSON.stringify(client ?? ''), { client, uses: new Map<string, number>() });
       sum.add(row.tally, load);
       total.add(row.tally, load);
@@ -49,7 +50,24 @@ export function mergeLoad(
       mostlyIn: mainLabels(uses, stats.calls),
     })),
     keys: keysOf(stores, labelOf),
-    slowCalls: slowCallsOf(stores, labelOf),
+    slowCalls: slowCallsOf(stores, labelOf, named),
+  };
+}
+
+type Namer = (told: ClientInfo | undefined) => ClientInfo;
+
+/** Gives a connection without a name, such as that of `create`, the name of its process, if the process has exactly one. */
+function namerOf(stores: readonly StoreLoad[]): Namer {
+  const processOf = ({ host, pid, user }: ClientInfo): string => JSON.stringify([host, pid, user]);
+  const clients = stores.flatMap(({ load }) => load.clients.map(({ client }) => boundedClient(client)));
+  const byProcess = Map.groupBy(
+    clients.filter(({ name, pid }) => name !== '' && pid !== 0),
+    processOf,
+  );
+  return (told) => {
+    const client = boundedClient(told);
+    const [first, ...others] = client.name === '' ? (byProcess.get(processOf(client)) ?? []) : [];
+    return first !== undefined && others.every(({ name }) => name === first.name) ? first : client;
   };
 }
 
@@ -133,12 +151,12 @@ function keysOf(stores: readonly StoreLoad[], labelOf: LabelOf): KeyView[] {
   return [...rows.values()].sort((one, other) => callsOf(other) - callsOf(one));
 }
 
-function slowCallsOf(stores: readonly StoreLoad[], labelOf: LabelOf): SlowCallView[] {
+function slowCallsOf(stores: readonly StoreLoad[], labelOf: LabelOf, named: Namer): SlowCallView[] {
   const calls = stores.flatMap(({ load, storeId }) =>
     load.slowCalls.map(({ atMs, call, client, key, timeMs, waitedMs }) => ({
       ...{ atMs, timeMs: Math.round(timeMs), waitedMs: Math.round(waitedMs), call },
       ...{ collection: labelOf(key?.space), key: key === undefined ? '' : textOfKey(key) },
-      ...{ client: clientText(boundedClient(client)), storeId },
+      ...{ client: clientText(named(client)), storeId },
     })),
   );
   return calls.sort((one, other) => other.atMs - one.atMs);

@@ -26,6 +26,8 @@ export interface KeptLease {
 /** What a renewer's thread is started with. */
 export interface ThreadStart {
   readonly location: BackendLocation;
+  /** The program's name, under which stores count the thread's renewals. */
+  readonly clientName?: string | undefined;
 }
 
 /** A message from a renewer's thread: first that its backend is open, then the renewer's events, and last that it takes no more messages. */

@@ -11,8 +11,8 @@ const lingerMs = 1_000;
  * The whole of a renewer's thread: opens its own backend, keeps leases alive as it is told, and ends by itself a while after the
  * last of them. Messages that come while the backend is being opened wait in the port.
  */
-export async function serveRenewer(port: MessagePort, { location }: ThreadStart): Promise<void> {
-  const runtime = createSystemRuntime({ logger: silentLogger });
+export async function serveRenewer(port: MessagePort, { clientName, location }: ThreadStart): Promise<void> {
+  const runtime = createSystemRuntime({ logger: silentLogger, clientName });
   const backend = await openBackend(location, runtime);
   const say = (event: ThreadEvent): void => {
     port.postMessage(event);

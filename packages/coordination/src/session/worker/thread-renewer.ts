@@ -49,7 +49,7 @@ export class ThreadRenewer implements Renewer {
           startThread({
             entry: entryUrl(),
             name: 'lease-renewer',
-            workerData: { location: location() } satisfies ThreadStart,
+            workerData: { location: location(), clientName: runtime.describeClient?.().name } satisfies ThreadStart,
             onMessage: whilePresent((event: ThreadEvent) => this.#take(event)),
             onEnd: whilePresent((cause) => this.#takeEnd(cause)),
           }),
