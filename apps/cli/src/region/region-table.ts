@@ -85,8 +85,8 @@ export function regionJson(info: flotillapb.RegionInfo): unknown {
 
 /** An operator as scripts get it. */
 export function operatorJson(operator: flotillapb.OperatorInfo): unknown {
-  const { id, regionId, kind, description, steps, reason, ageMs } = operator;
-  return { id, regionId, kind, state: operatorState(operator), description, steps, reason, ageMs };
+  const { id, regionId, kind, description, steps, reason, ageMs, source, purpose } = operator;
+  return { id, regionId, kind, state: operatorState(operator), description, steps, reason, ageMs, source, purpose };
 }
 
 function regionRow(info: flotillapb.RegionInfo): Cell[] {

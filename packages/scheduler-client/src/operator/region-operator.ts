@@ -13,6 +13,10 @@ export interface RegionOperator {
   readonly steps: readonly OperatorStep[];
   /** Given up when it has not ended this long after it began to run; may be infinite. */
   readonly timeoutMs: number;
+  /** The checker or scheduler that wanted the operator. */
+  readonly source?: string;
+  /** The reason for the operator. */
+  readonly purpose?: string;
 }
 
 /** An operator and how it stands. */

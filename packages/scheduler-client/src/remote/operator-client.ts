@@ -90,7 +90,12 @@ export class OperatorClient implements AsyncDisposable {
 
   /** Operators that have not ended, then those that ended last. */
   async listOperators(signal?: AbortSignal): Promise<readonly flotillapb.OperatorInfo[]> {
-    return (await this.#ask(flotillapb.Operators.listOperators, {}, signal)).operators;
+    return (await this.operatorHistory(signal)).operators;
+  }
+
+  /** The same operators, and how far back the scheduler's leader remembers them. */
+  operatorHistory(signal?: AbortSignal): Promise<flotillapb.ListOperatorsResponse> {
+    return this.#ask(flotillapb.Operators.listOperators, {}, signal);
   }
 
   /** @throws {SchedulerError} with code `regionNotFound`. */

@@ -68,11 +68,12 @@ const pushEveryMs = 500;
  * once enough of the cluster has reported.
  */
 export class Coordinator {
+  /** When this scheduler began to lead, in monotonic milliseconds. It remembers no decision from before. */
+  readonly startedAtMs: number;
   readonly #options: CoordinatorOptions;
   readonly #schedulers = new Map<string, Entry>();
   readonly #paused = new Set<string>();
   readonly #patrol = new Patrol();
-  readonly #startedAtMs: number;
   readonly #timers: TimerHandle[] = [];
   #isRunning = false;
   #isReady = false;
@@ -80,7 +81,7 @@ export class Coordinator {
 
   constructor(options: CoordinatorOptions) {
     this.#options = options;
-    this.#startedAtMs = options.runtime.clock.monotonicMs();
+    this.startedAtMs = options.runtime.clock.monotonicMs();
     this.#timers.push(options.runtime.timers.every(pushEveryMs, () => this.#pushDue()));
   }
 
@@ -100,7 +101,7 @@ export class Coordinator {
 
   /** Whether enough is known of the cluster to change it. */
   isReady(): boolean {
-    const waitedMs = this.#options.runtime.clock.monotonicMs() - this.#startedAtMs;
+    const waitedMs = this.#options.runtime.clock.monotonicMs() - this.startedAtMs;
     this.#isReady ||= waitedMs >= longestWaitMs || knowsEnough(this.#options.view());
     return this.#isReady;
   }

@@ -124,7 +124,10 @@ export function isSettingName(name: string): name is SettingName {
 export function parseSetting(name: string, written: string): unknown {
   if (!isSettingName(name)) throw new SchedulerError('invalidArgument', `${name}: there is no such setting`);
   const sample = rules[name].default as unknown;
-  const parts = written.split(',').filter((part) => part !== '');
+  const parts = written
+    .split(',')
+    .map((part) => part.trim())
+    .filter((part) => part !== '');
   if (name === 'rejectLeader') {
     return parts.map((part) => {
       const [key = '', ...value] = part.split('=');
@@ -133,7 +136,8 @@ export function parseSetting(name: string, written: string): unknown {
   }
   if (Array.isArray(sample)) return parts;
   if (typeof sample === 'boolean') return written === 'true' ? true : written === 'false' ? false : written;
-  if (typeof sample === 'number') return written.trim() === '' ? written : Number(written);
+  if (typeof sample === 'number')
+    return written.trim() !== '' && Number.isFinite(Number(written)) ? Number(written) : written;
   return written;
 }
 

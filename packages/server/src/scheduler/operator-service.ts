@@ -44,7 +44,11 @@ export function createOperatorService({ core, context }: OperatorServiceOptions)
         return { operator: infoOf(core.cancelOperator(operatorId)) };
       }),
       unary(Operators.listOperators, async () => {
-        return { operators: core.listOperators().map((record) => operatorInfo(record, context.nowMs())) };
+        const nowMs = context.nowMs();
+        return {
+          operators: core.listOperators().map((record) => operatorInfo(record, nowMs)),
+          ledForMs: Math.max(1, Math.round(nowMs - core.placement.coordinator.startedAtMs)),
+        };
       }),
       unary(Operators.listRegions, async (request) => {
         const { regions, cursor, hasMore } = listRegions(core, request, context.nowMs());
@@ -114,6 +118,8 @@ function operatorInfo(record: OperatorRecord, nowMs: number): flotillapb.Operato
     id: operator.id,
     regionId: operator.regionId,
     kind: operator.kind,
+    source: operator.source ?? '',
+    purpose: operator.purpose ?? '',
     description: describeOperator(operator),
     status,
     steps: operator.steps.map((step, position) => {
