@@ -105,6 +105,7 @@ export {
 export { path } from './rows/path.ts';
 export type { GroupBy, Where } from './rows/where-calls.ts';
 export { outsideClosures, refusalInClosure, refuseInClosures, runAsClosure } from './running-closures.ts';
+export { shellWord } from './shell-word.ts';
 export { withTemporalTexts } from './temporal-parts.ts';
 export {
   type CollectionKinds,

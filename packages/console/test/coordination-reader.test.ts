@@ -1,8 +1,9 @@
 import { hostname } from 'node:os';
-import { create } from '@flotilla/coordination';
+import { create, prefixRange } from '@flotilla/coordination';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
-import { readConfigHistory, readCoordination } from '../src/coordination/coordination-reader.ts';
+import { readConfigHistory } from '../src/coordination/config-reader.ts';
+import { readCoordination } from '../src/coordination/coordination-reader.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });
 
@@ -45,4 +46,17 @@ test('tells who holds what since when, who waits, and what is configured', async
   ]);
   await coordinator.close();
   await waiting;
+});
+
+test('names the holders of locks and the leaders of elections by their programs', async () => {
+  await using coordinator = await create({
+    runtime: createSystemRuntime({ logger: silentLogger, clientName: 'billing' }),
+  });
+  await coordinator.lock().acquire('report');
+  const leadership = await coordinator.election('primary').campaign('10.0.0.1:80');
+  const program = `billing (${hostname()}:${process.pid})`;
+  const holders = async () => (await readCoordination(coordinator, 0)).lines.flatMap((line) => line.holders);
+  await expect.poll(holders).toMatchObject([{ owner: program }, { owner: '10.0.0.1:80', program }]);
+  await leadership.resign();
+  expect((await coordinator.backend.range(prefixRange(Buffer.from('/elections')))).kvs).toEqual([]);
 });

@@ -106,6 +106,7 @@ export {
   type Snapshot,
   sampleOf,
   shapeOfKey,
+  shellWord,
   startsWith,
   storedFieldsOf,
   structuredText,

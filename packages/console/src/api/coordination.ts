@@ -5,6 +5,8 @@
 export interface PlaceView {
   /** The owner's name, shortened; empty when the owner gave none. */
   readonly owner: string;
+  /** The name of a candidate's program, where `owner` is its value for observers; absent if it has none. */
+  readonly program?: string | undefined;
   /** Whether other shared holders may hold the lock at the same time. */
   readonly isShared: boolean;
   /** The fencing token, which grows from holder to holder. */
@@ -41,11 +43,39 @@ export interface ServiceView {
 /** A value of configuration. */
 export interface ConfigEntryView {
   readonly key: string;
-  /** The value, shortened; the history has the full value. */
+  /** Empty if it is encrypted. */
   readonly value: string;
   readonly version: string;
   readonly updatedAtMs: number;
   readonly author: string;
+  readonly isEncrypted: boolean;
+  /** Whether `value` is only the beginning of the value. */
+  readonly isShortened: boolean;
+}
+
+/** The answer of `/api/config/entries?search=…&page=…`. */
+export interface ConfigEntries {
+  readonly entries: readonly ConfigEntryView[];
+  /** Counted from 1. */
+  readonly page: number;
+  readonly pageCount: number;
+  /** The numbers of the keys that contain `search`, and of all keys. */
+  readonly matchCount: number;
+  readonly count: number;
+  /** Whether the sender may change some of these values, or add one. */
+  readonly isEditable: boolean;
+}
+
+/** The answer of `/api/config/value?key=…`. */
+export interface ConfigDetail {
+  /** The whole value; `null` if the key has none. */
+  readonly entry: ConfigEntryView | null;
+  readonly isEditable: boolean;
+}
+
+/** The answer of `POST /api/config/set` and `POST /api/config/rollback`. */
+export interface ConfigWritten {
+  readonly version: string;
 }
 
 /** A lease: the keys attached to it are deleted when it is not renewed. */
@@ -77,14 +107,17 @@ export interface ConfigVersionView {
   readonly atMs: number;
   readonly author: string;
   readonly comment: string;
-  /** The line diff against the previous version. */
+  readonly isEncrypted: boolean;
+  /** The line diff against the previous version, with all unchanged lines; empty for an encrypted version. */
   readonly changes: readonly { readonly type: 'same' | 'removed' | 'added'; readonly line: string }[];
 }
 
 /** The answer of `/api/config/history?key=…`, the latest version first. */
 export interface ConfigHistory {
-  /** Whether this console may roll the value back. */
+  /** Whether the sender may change the value. */
   readonly isEditable: boolean;
   readonly key: string;
   readonly versions: readonly ConfigVersionView[];
+  /** Whether more versions are kept than are listed. */
+  readonly hasOlder: boolean;
 }

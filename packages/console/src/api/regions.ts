@@ -55,7 +55,11 @@ export interface OperatorView {
   readonly regionId: number;
   /** The origin of the operator: `admin`, `replica`, or the name of a scheduler. */
   readonly kind: string;
-  readonly state: 'running' | 'done' | 'timed out' | 'cancelled' | 'replaced';
+  /** The checker or scheduler that wanted it, and why; both are empty if the scheduler does not tell. */
+  readonly source: string;
+  readonly purpose: string;
+  /** `unknown`: it was running when the scheduler last told of it. */
+  readonly state: 'running' | 'done' | 'timed out' | 'cancelled' | 'replaced' | 'unknown';
   /** Why the operator ended unfinished; empty otherwise. */
   readonly reason: string;
   /** When it began, as Unix time in milliseconds; absent if the scheduler does not tell. */
@@ -144,6 +148,11 @@ export interface Decisions {
   /** The running operators, then the most recently finished ones. */
   readonly operators: readonly OperatorView[];
   readonly schedulers: readonly SchedulerView[];
+  /**
+   * When the scheduler's leader began to lead, as Unix time in milliseconds; absent if it does not tell. Of earlier operators, only those
+   * are listed that this console has seen.
+   */
+  readonly ledSinceMs?: number | undefined;
 }
 
 /** A setting of placement. */
@@ -162,6 +171,8 @@ export interface Settings {
 /** The answer of `POST /api/settings/preview`: the moves that the change would cause. Nothing is changed. */
 export interface SettingPreview {
   readonly moves: readonly string[];
+  /** The command that makes this change, quoted for a shell. */
+  readonly command: string;
   /** Whether there would be more moves than are listed. */
   readonly hasMore: boolean;
 }

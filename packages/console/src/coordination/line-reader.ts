@@ -1,4 +1,10 @@
-import { type CoordinationBackend, type KeyValue, leaseGrantTimeMs, prefixRange } from '@flotilla/coordination';
+import {
+  type CoordinationBackend,
+  candidatePrefix,
+  type KeyValue,
+  leaseGrantTimeMs,
+  prefixRange,
+} from '@flotilla/coordination';
 import type { LineView, PlaceView } from '../api/coordination.ts';
 
 const prefixes = [
@@ -19,24 +25,43 @@ export async function readLines(backend: CoordinationBackend, nowMs: number): Pr
     prefixes.map(async ([prefix, kind]) => {
       const sort = { by: 'createRevision', order: 'ascending' } as const;
       const { kvs } = await backend.range({ ...prefixRange(Buffer.from(prefix)), limit: mostPlaces, sort });
-      return linesOf(kvs, prefix.length, kind, nowMs);
+      const programs = kind === 'election' && kvs.length > 0 ? await readPrograms(backend) : undefined;
+      return linesOf(kvs, prefix.length, kind, nowMs, programs);
     }),
   );
   return found.flat();
+}
+
+/** The names of the candidates' programs, by their leases. */
+async function readPrograms(backend: CoordinationBackend): Promise<Map<bigint, string>> {
+  const { kvs } = await backend.range({ ...prefixRange(Buffer.from(candidatePrefix)), limit: mostPlaces });
+  return new Map(kvs.map(({ leaseId, value }) => [leaseId, nameOf(value)]));
+}
+
+function nameOf(value: Uint8Array): string {
+  const text = Buffer.from(value).toString();
+  return text.length > longestOwner ? `${text.slice(0, longestOwner)}…` : text;
 }
 
 interface Place extends PlaceView {
   readonly hasPermit: boolean;
 }
 
-function linesOf(kvs: readonly KeyValue[], prefixLength: number, kind: LineView['kind'], nowMs: number): LineView[] {
+function linesOf(
+  kvs: readonly KeyValue[],
+  prefixLength: number,
+  kind: LineView['kind'],
+  nowMs: number,
+  programs: ReadonlyMap<bigint, string> | undefined,
+): LineView[] {
   const places = new Map<string, Place[]>();
   for (const kv of kvs) {
     const [, path = '', shared] = placePattern.exec(Buffer.from(kv.key).toString().slice(prefixLength)) ?? [];
     if (path === '' || kv.leaseId === 0n) continue;
     const name = kind === 'semaphore' ? path.replace(/\/(queue|permits)$/, '') : path;
     const place = {
-      owner: Buffer.from(kv.value).toString().slice(0, longestOwner),
+      owner: nameOf(kv.value),
+      program: programs?.get(kv.leaseId),
       isShared: shared === 'r',
       token: String(kv.createRevision),
       sinceMs: leaseGrantTimeMs(kv.leaseId, nowMs) ?? null,

@@ -1,27 +1,47 @@
 import type { OperatorClient } from '@flotilla/scheduler-client';
+import { shellWord } from '@flotilla/transaction';
 import * as z from 'zod';
-import type { Decisions, SettingPreview, Settings } from '../api/regions.ts';
-import { operatorView } from '../region/operator-view.ts';
+import type { Decisions, OperatorView, SettingPreview, Settings } from '../api/regions.ts';
+import { operatorView } from './operator-view.ts';
+import { readableSentence } from './readable-sentence.ts';
 
-/** Reads the scheduler's running and finished operators and its recent refusals. Operators that are in `before` keep their times. */
+/** As many as a scheduler remembers. */
+const mostOperators = 1_024;
+
+/**
+ * Reads the scheduler's running and finished operators and its recent refusals. A new leader of the scheduler knows no earlier
+ * operator, so those of `before` stay in the list.
+ */
 export async function readDecisions(
   client: OperatorClient,
   nowMs: () => number,
   before?: Decisions,
 ): Promise<Decisions> {
-  const [operators, schedulers] = await Promise.all([client.listOperators(), client.listSchedulers()]);
-  // Each read would give a slightly different time, and the seconds on the page would jump.
-  const known = new Map(before?.operators.map(({ id, beganAtMs }) => [id, beganAtMs]));
+  const [[{ ledForMs, operators }, atMs], schedulers] = await Promise.all([
+    client.operatorHistory().then((history) => [history, nowMs()] as const),
+    client.listSchedulers(),
+  ]);
+  const earlier = new Map(before?.operators.map((operator) => [operator.id, operator]));
+  const told = operators.map((operator) => {
+    const view = operatorView(operator, atMs);
+    return { ...view, beganAtMs: steady(view.beganAtMs, earlier.get(view.id)?.beganAtMs) };
+  });
+  for (const { id } of told) earlier.delete(id);
+  const forgotten = [...earlier.values()]
+    .slice(0, Math.max(0, mostOperators - told.length))
+    .map((view): OperatorView => (view.state === 'running' ? { ...view, state: 'unknown' } : view));
   return {
-    operators: operators.map((operator) => {
-      const view = operatorView(operator, nowMs());
-      const beganAtMs = known.get(view.id) ?? 0;
-      return Math.abs(beganAtMs - (view.beganAtMs ?? Number.NaN)) < 1_000 ? { ...view, beganAtMs } : view;
-    }),
+    operators: [...told, ...forgotten],
     schedulers: schedulers.map(({ name, isPaused, runCount, idleMs, results }) => {
-      return { name, isPaused, runs: runCount, idleMs, results: [...results].reverse() };
+      return { name, isPaused, runs: runCount, idleMs, results: results.map(readableSentence).reverse() };
     }),
+    ledSinceMs: steady(ledForMs === 0 ? undefined : atMs - ledForMs, before?.ledSinceMs),
   };
+}
+
+/** Each read gives a slightly different time, with which the seconds on the page would jump. */
+function steady(atMs: number | undefined, beforeMs: number | undefined): number | undefined {
+  return atMs !== undefined && beforeMs !== undefined && Math.abs(atMs - beforeMs) < 1_000 ? beforeMs : atMs;
 }
 
 /** Every setting of placement. */
@@ -47,5 +67,5 @@ export async function previewSetting(
   { name, value }: z.infer<typeof settingChange>,
 ): Promise<SettingPreview> {
   const { moves, hasMore } = await client.changeSettings([{ key: name, value }], true);
-  return { moves, hasMore };
+  return { moves: moves.map(readableSentence), hasMore, command: `flotilla scheduler set ${name}=${shellWord(value)}` };
 }

@@ -1,4 +1,5 @@
 import type { Demand, KeyArea } from '@flotilla/security';
+import { changesConfig } from '../coordination/config-permission.ts';
 import { readsPrefix, usesKey } from '../data/key-permission.ts';
 import { usesQueue } from '../queue/queue-permission.ts';
 
@@ -55,6 +56,7 @@ function demandsOfTopic(topic: string): readonly Demand[] {
 
 function demandsOfChange(path: string, body: unknown): readonly Demand[] {
   if (path === '/api/settings/preview') return [monitor];
+  if (path.startsWith('/api/config/')) return changesConfig(configKeyOf(body));
   const asked = (body ?? {}) as Readonly<Record<string, unknown>>;
   if (path === '/api/queues/retry') return [usesQueue('read', queueOf(asked)), usesQueue('write', queueOf(asked))];
   if (!['/api/data/check', '/api/data/put', '/api/data/delete', '/api/data/field'].includes(path))
@@ -70,6 +72,12 @@ function collectionOf({ in: name }: Readonly<Record<string, unknown>>): string |
 /** The routes refuse a `queue` that is no text. */
 function queueOf({ queue }: Readonly<Record<string, unknown>>): string {
   return typeof queue === 'string' ? queue : '';
+}
+
+/** The routes refuse a `key` that is no text. */
+function configKeyOf(body: unknown): string {
+  const { key } = (body ?? {}) as { readonly key?: unknown };
+  return typeof key === 'string' ? key : '';
 }
 
 function bytesOf(base64: unknown): Uint8Array {

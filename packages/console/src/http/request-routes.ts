@@ -1,13 +1,14 @@
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
-import type { ConfigHistory } from '../api/coordination.ts';
 import type { JobDetail } from '../api/queues.ts';
+import type { SettingPreview } from '../api/regions.ts';
 import type { Transactions } from '../api/transactions.ts';
-import { readConfigHistory } from '../coordination/coordination-reader.ts';
-import { readableKeysOf } from '../data/key-permission.ts';
+import { sentenceWithoutCollections } from '../cluster/key-label.ts';
+import { readableKeysOf, readsAllCollections } from '../data/key-permission.ts';
 import { previewSetting, settingChange } from '../decision/decision-reader.ts';
 import { readJob, readJobs, readSchedules } from '../queue/job-reader.ts';
 import { usesQueue } from '../queue/queue-permission.ts';
+import { addConfigChanges, addConfigReads } from './config-routes.ts';
 import { addDataChanges, addDataReads, type DataRouteOptions } from './data-routes.ts';
 
 /** The dependencies of the routes. */
@@ -18,7 +19,6 @@ export interface RequestRouteOptions extends DataRouteOptions {
 /** The longest that the search for locks takes. */
 const searchMs = 5_000;
 
-const keyQuery = z.object({ key: z.string().min(1) });
 const ofQueue = z.object({ queue: z.string() });
 const ofJob = ofQueue.extend({ id: z.string() });
 const jobsQuery = ofQueue.extend({
@@ -26,17 +26,16 @@ const jobsQuery = ofQueue.extend({
   after: z.string().optional(),
 });
 const ofTransaction = z.object({ id: z.string() });
-const rollback = z.object({ key: z.string().min(1), version: z.string().regex(/^\d{1,19}$/) });
 
 /** Adds the routes for single reads and for changes. */
 export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOptions): void {
   const { access, allowsOf, isEditable } = options;
-  api.post('/api/settings/preview', async ({ body }) => {
-    return previewSetting(await access().operators(), settingChange.parse(body));
+  api.post('/api/settings/preview', async (request): Promise<SettingPreview> => {
+    const preview = await previewSetting(await access().operators(), settingChange.parse(request.body));
+    if (allowsOf(request)(readsAllCollections)) return preview;
+    return { ...preview, moves: preview.moves.map(sentenceWithoutCollections) };
   });
-  api.get('/api/config/history', async ({ query }): Promise<ConfigHistory> => {
-    return { ...(await readConfigHistory(access().coordinator, keyQuery.parse(query).key)), isEditable };
-  });
+  addConfigReads(api, options);
   addDataReads(api, options);
   api.get('/api/queues/jobs', ({ query }) => {
     const { after, queue, state } = jobsQuery.parse(query);
@@ -59,11 +58,7 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
       const remedy = options.isOfDirectory ? 'start it without --read-only' : 'start the node with --console on';
       return reply.code(403).send({ error: `this console is read-only; ${remedy} to allow changes` });
     });
-    changes.post('/api/config/rollback', async ({ body }) => {
-      const { key, version } = rollback.parse(body);
-      const written = await access().coordinator.configCenter().rollback(key, BigInt(version), { author: 'console' });
-      return { version: String(written.version) };
-    });
+    addConfigChanges(changes, access);
     changes.post('/api/queues/retry', async ({ body }, reply) => {
       const { id, queue } = ofJob.parse(body);
       if (await access().queue(queue).retry(id)) return {};
