@@ -42,16 +42,17 @@ export function clock(atMs: number): string {
   return clockFormat.format(atMs);
 }
 
-/** A date and a time, with the zone. */
+/** A date and a time, with the offset that holds at that time. */
 export function moment(atMs: number): string {
-  return `${momentFormat.format(atMs)} ${zone}`;
+  return `${momentFormat.format(atMs)} ${zoneAt(atMs)}`;
 }
 
-/** The zone that times are shown in: `UTC+2`. */
-export const zone: string = zoneOf(new Date());
+/** The name of the zone that times are shown in: `Europe/Berlin`. Unlike an offset, it holds on both sides of a change of the clocks. */
+export const zone: string = clockFormat.resolvedOptions().timeZone;
 
-function zoneOf(date: Date): string {
-  const minutes = -date.getTimezoneOffset();
+/** The offset of the zone at a time: `UTC+2`. */
+export function zoneAt(atMs: number): string {
+  const minutes = -new Date(atMs).getTimezoneOffset();
   if (minutes === 0) return 'UTC';
   const rest = Math.abs(minutes) % 60;
   const hours = Math.floor(Math.abs(minutes) / 60);

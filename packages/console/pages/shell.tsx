@@ -72,7 +72,7 @@ export function Shell() {
         <OutcomeBar />
       </main>
       <footer>
-        Times are in {zone}. Everything here comes from this {source}; no request leaves it.
+        Times are in the time zone {zone}. Everything here comes from this {source}; no request leaves it.
       </footer>
     </>
   );
