@@ -1,67 +1,123 @@
 import { Fragment } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { JobDetail, JobView } from '../src/api/queues.ts';
-import { useAnswer } from './answer.ts';
+import { useAddress } from './address.ts';
 import { useCardFocus } from './card-focus.ts';
+import { useChange } from './change.ts';
+import { ChangeDialog } from './change-controls.tsx';
 import { errorHeadline, valueText } from './job-text.ts';
 import { Notice } from './notice.tsx';
+import { announce } from './outcome.tsx';
 import { bytes, moment } from './quantity.ts';
-import { Question } from './question.tsx';
-import { linkToQueue, type QueuePlace } from './queue-place.ts';
+import { jobPageFields, linkToQueue, type QueuePlace } from './queue-place.ts';
+import { useRead } from './read.ts';
 import { post } from './request.ts';
+import { View } from './view.tsx';
 
 interface JobCardProps {
   readonly place: QueuePlace;
   readonly id: string;
-  /** The job is read anew when this changes. */
-  readonly round: number;
-  readonly onChange: () => void;
+  readonly everyMs: number;
 }
 
-/** Shows one job with its value and its last error, and offers to retry a failed one. */
-export function JobCard({ place, id, round, onChange }: JobCardProps) {
-  const answer = useAnswer<JobDetail>('api/queues/job', { queue: place.queue, id }, round);
-  const detail = answer instanceof Error ? undefined : answer;
-  const [isAsking, setAsking] = useState(false);
-  const [news, setNews] = useState('');
-  const retry = async (): Promise<void> => {
-    setAsking(false);
-    await post('api/queues/retry', { queue: place.queue, id }).then(
-      () => setNews('The job was returned to its queue.'),
-      (error: Error) => setNews(`The retry has failed: ${error.message}`),
-    );
-    onChange();
-  };
+const actions = {
+  retry: {
+    title: 'Retry this job?',
+    confirm: 'Retry it',
+    effect: 'returns to its queue with all its attempts, and a worker runs it again.',
+    done: 'The job was returned to its queue.',
+    ifGone: 'The job was retried, and has left the queue since. A job leaves when a worker has finished it.',
+  },
+  remove: {
+    title: 'Remove this job?',
+    confirm: 'Remove it',
+    effect: 'is deleted with its value, and no worker will run it. This cannot be undone.',
+    done: 'The job was removed.',
+    ifGone: 'The queue no longer holds this job.',
+  },
+};
+
+/** An action, with the job as it was shown when the user chose the action. */
+interface JobAction {
+  readonly name: keyof typeof actions;
+  readonly job: JobView;
+}
+
+/** Shows one job with its value and its last error, and offers to retry or to remove it. */
+export function JobCard({ place, id, everyMs }: JobCardProps) {
+  const { queue } = place;
+  const detail = useRead<JobDetail>('api/queues/job', { queue, id }, { everyMs });
+  const [asked, setAsked] = useState<JobAction | undefined>(undefined);
+  const [made, setMade] = useState<JobAction | undefined>(undefined);
+  const change = useChange({
+    send: ({ name }: JobAction) => post(`api/queues/${name}`, { queue, id }),
+    done: (_answer, { name }) => actions[name].done,
+    onDone: (_answer, action) => {
+      setAsked(undefined);
+      setMade(action);
+    },
+  });
+  const now = detail.value?.job;
+  const hasFailedAgain = made?.name === 'retry' && now?.state === 'failed' && now.sinceMs !== made.job.sinceMs;
+  useEffect(() => {
+    // The message about the retry would stand beside the new failure.
+    if (hasFailedAgain) announce();
+  }, [hasFailedAgain]);
+  const ifGone = made ? actions[made.name].ifGone : 'The queue has no such job. It may be done, or was removed.';
   const card = useCardFocus();
+  const { linkTo } = useAddress(jobPageFields);
   return (
     <section ref={card} tabIndex={-1} class="card job" aria-labelledby="job-title">
       <header>
         <h2 id="job-title">Job {id}</h2>
-        <a class="close" href={linkToQueue({ ...place, job: undefined })}>
+        <a class="close" href={linkTo({}, linkToQueue({ ...place, job: undefined }))}>
           Close
         </a>
       </header>
-      <Notice role="status" text={answer instanceof Error ? answer.message : news} />
-      {detail?.job === null && <p class="soft">The queue has no such job. It may be done, or was removed.</p>}
-      {detail?.isEditable && detail.job?.state === 'failed' && (
-        <p>
-          <button type="button" onClick={() => setAsking(true)}>
-            Retry …
-          </button>
-        </p>
-      )}
-      {detail?.job && <JobFacts job={detail.job} />}
-      {isAsking && (
-        <Question
-          title="Retry this job?"
-          answer="Retry it"
-          onAnswer={() => void retry()}
-          onCancel={() => setAsking(false)}
+      <Notice role="status" tone="trouble" text={hasFailedAgain ? 'The job was retried, and has failed again.' : ''} />
+      <View reading={detail} what="the job">
+        {({ job, isEditable }) =>
+          job === null ? (
+            <p class="soft">{ifGone}</p>
+          ) : (
+            <>
+              {isEditable && <JobButtons job={job} onChoose={setAsked} />}
+              <JobFacts job={job} />
+            </>
+          )
+        }
+      </View>
+      {asked !== undefined && (
+        <ChangeDialog
+          change={change}
+          title={actions[asked.name].title}
+          confirm={actions[asked.name].confirm}
+          onConfirm={() => change.start(asked)}
+          onClose={() => setAsked(undefined)}
         >
-          <p>The job returns to its queue with all its attempts, and a worker runs it again.</p>
-        </Question>
+          <p>
+            The {asked.job.state} job <code>{id}</code> {actions[asked.name].effect}
+          </p>
+        </ChangeDialog>
       )}
     </section>
+  );
+}
+
+function JobButtons({ job, onChoose }: { readonly job: JobView; readonly onChoose: (action: JobAction) => void }) {
+  if (job.state === 'done') return null;
+  if (job.state === 'active') return <p class="soft">A job cannot be removed while a worker runs it.</p>;
+  return (
+    <p class="controls">
+      {job.state === 'failed' && (
+        <button key="retry" type="button" onClick={() => onChoose({ name: 'retry', job })}>
+          Retry …
+        </button>
+      )}
+      <button key="remove" type="button" class="danger" onClick={() => onChoose({ name: 'remove', job })}>
+        Remove …
+      </button>
+    </p>
   );
 }
 

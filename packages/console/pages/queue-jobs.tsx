@@ -1,28 +1,22 @@
-import { useEffect, useState } from 'preact/hooks';
-import type { JobPage, JobView, Schedules } from '../src/api/queues.ts';
-import { useAnswer } from './answer.ts';
+import { useRef } from 'preact/hooks';
+import type { JobPage, Schedules } from '../src/api/queues.ts';
+import { useAddress } from './address.ts';
 import { Column } from './column.tsx';
 import { JobCard } from './job-card.tsx';
 import { errorHeadline, valueText } from './job-text.ts';
 import { moment, span } from './quantity.ts';
-import { jobStates, linkToQueue, type QueuePlace } from './queue-place.ts';
+import { jobPageFields, jobStates, linkToQueue, type QueuePlace } from './queue-place.ts';
+import { useRead } from './read.ts';
+import { View } from './view.tsx';
 
-const readEveryMs = 3_000;
+const everyMs = 3_000;
 
 interface PartProps {
   readonly place: QueuePlace;
-  /** The part is read anew when this changes. */
-  readonly round: number;
 }
 
 /** The jobs and the schedules of one queue. */
-export function QueueJobs({ place }: { readonly place: QueuePlace }) {
-  const [round, setRound] = useState(0);
-  const readAnew = (): void => setRound((before) => before + 1);
-  useEffect(() => {
-    const timer = setInterval(() => document.hidden || readAnew(), readEveryMs);
-    return () => clearInterval(timer);
-  }, []);
+export function QueueJobs({ place }: PartProps) {
   return (
     <>
       <section aria-labelledby="queue-title" class="queue">
@@ -38,42 +32,47 @@ export function QueueJobs({ place }: { readonly place: QueuePlace }) {
             </a>
           ))}
         </nav>
-        {place.job !== undefined && (
-          <JobCard key={place.job} place={place} id={place.job} round={round} onChange={readAnew} />
-        )}
-        <JobList key={place.state ?? ''} place={place} round={round} />
+        {place.job !== undefined && <JobCard key={place.job} place={place} id={place.job} everyMs={everyMs} />}
+        <JobList place={place} />
       </section>
-      <ScheduleTable place={place} round={round} />
+      <QueueSchedules place={place} />
     </>
   );
 }
 
-function JobList({ place, round }: PartProps) {
-  /** The cursors of the pages that lead to the shown one. */
-  const [cursors, setCursors] = useState<readonly string[]>([]);
+function JobList({ place }: PartProps) {
+  const { view, setView } = useAddress(jobPageFields);
+  const cursors = view.after;
   const query = { queue: place.queue, state: place.state, after: cursors.at(-1) };
-  const page = useAnswer<JobPage>('api/queues/jobs', query, round);
-  if (page === undefined) return <p class="soft">Reading the jobs …</p>;
-  if (page instanceof Error) return <p class="notice">The jobs cannot be read: {page.message}</p>;
-  const { jobs, next } = page;
+  const page = useRead<JobPage>('api/queues/jobs', query, { everyMs });
+  const next = page.value?.next;
+  const isFirst = cursors.length === 0;
+  const none = isFirst ? 'There are no such jobs.' : 'No jobs are left on this page.';
+  // The buttons stay while the first page loads, so that the one that was pressed keeps the focus.
+  const hadPages = useRef(false);
+  hadPages.current = !isFirst || (page.value === undefined ? hadPages.current : next !== undefined);
   return (
     <>
-      {jobs.length === 0 ? <p class="soft">There are no such jobs.</p> : <JobTable jobs={jobs} place={place} />}
-      {(cursors.length > 0 || next !== undefined) && (
-        <p class="controls">
-          <button type="button" disabled={cursors.length === 0} onClick={() => setCursors(cursors.slice(0, -1))}>
+      {hadPages.current && (
+        <nav class="controls" aria-label="Pages of jobs">
+          <button type="button" aria-disabled={isFirst} onClick={() => setView({ after: cursors.slice(0, -1) })}>
             Previous page
           </button>
-          <button type="button" disabled={next === undefined} onClick={() => setCursors([...cursors, next as string])}>
+          <span>Page {cursors.length + 1}</span>
+          <button type="button" aria-disabled={!next} onClick={() => next && setView({ after: [...cursors, next] })}>
             Next page
           </button>
-        </p>
+        </nav>
       )}
+      <View reading={page} what="the jobs">
+        {({ jobs }) => (jobs.length === 0 ? <p class="soft">{none}</p> : <JobTable jobs={jobs} place={place} />)}
+      </View>
     </>
   );
 }
 
-function JobTable({ jobs, place }: { readonly jobs: readonly JobView[]; readonly place: QueuePlace }) {
+function JobTable({ jobs, place }: PartProps & Pick<JobPage, 'jobs'>) {
+  const { linkTo } = useAddress(jobPageFields);
   return (
     <div class="scroll">
       <table class="jobs">
@@ -91,7 +90,7 @@ function JobTable({ jobs, place }: { readonly jobs: readonly JobView[]; readonly
           {jobs.map(({ attempts, dueAtMs, errors: [error], id, sinceMs, state, value }) => (
             <tr key={id} class={id === place.job ? 'chosen' : undefined}>
               <th scope="row">
-                <a href={linkToQueue({ ...place, job: id })}>{id}</a>
+                <a href={linkTo({}, linkToQueue({ ...place, job: id }))}>{id}</a>
               </th>
               <td>{dueAtMs === undefined ? state : `${state}, due in ${span(dueAtMs - Date.now())}`}</td>
               <td class="number">{attempts}</td>
@@ -106,10 +105,16 @@ function JobTable({ jobs, place }: { readonly jobs: readonly JobView[]; readonly
   );
 }
 
-function ScheduleTable({ place, round }: PartProps) {
-  const answer = useAnswer<Schedules>('api/queues/schedules', { queue: place.queue }, round);
-  if (answer instanceof Error) return <p class="notice">The schedules cannot be read: {answer.message}</p>;
-  if (answer === undefined || answer.schedules.length === 0) return null;
+function QueueSchedules({ place }: PartProps) {
+  const reading = useRead<Schedules>('api/queues/schedules', { queue: place.queue }, { everyMs });
+  return (
+    <View reading={reading} what="the schedules">
+      {({ schedules }) => schedules.length > 0 && <ScheduleTable place={place} schedules={schedules} />}
+    </View>
+  );
+}
+
+function ScheduleTable({ place, schedules }: PartProps & Schedules) {
   return (
     <section aria-labelledby="schedules-title" class="queue">
       <h2 id="schedules-title">Schedules of {place.queue}</h2>
@@ -124,7 +129,7 @@ function ScheduleTable({ place, round }: PartProps) {
             </tr>
           </thead>
           <tbody>
-            {answer.schedules.map(({ cron, lastAtMs, name, nextAtMs, timeZone, value }) => (
+            {schedules.map(({ cron, lastAtMs, name, nextAtMs, timeZone, value }) => (
               <tr key={name}>
                 <th scope="row">{name}</th>
                 <td>

@@ -1,34 +1,44 @@
 import type { Queues } from '../src/api/queues.ts';
 import { Column } from './column.tsx';
-import { ConnectionNotice } from './connection-notice.tsx';
 import { useLive } from './live.ts';
 import type { PageProps } from './page.ts';
 import { span, whole } from './quantity.ts';
 import { QueueJobs } from './queue-jobs.tsx';
 import { jobStates, linkToQueue, queuePlaceOf } from './queue-place.ts';
+import { View } from './view.tsx';
 
 /** The page with the counts of all queues, or with the counts, jobs and schedules of one. */
 export function QueuePage({ rest }: PageProps) {
   const place = queuePlaceOf(rest);
   const live = useLive<{ readonly queues: Queues }>(['queues']);
-  const queues = live.values.queues?.queues.filter(({ name }) => place === undefined || name === place.queue);
+  if (place === undefined) {
+    return (
+      <View reading={live.of('queues')} what="the queues">
+        {({ queues }) => (queues.length === 0 ? <NoQueues /> : <QueueTable queues={queues} />)}
+      </View>
+    );
+  }
   return (
     <>
-      <ConnectionNotice live={live} />
-      {place !== undefined && (
-        <p>
-          <a href="#/queues">All queues</a>
-        </p>
-      )}
-      {queues === undefined && place === undefined && <p class="soft">Asking the cluster …</p>}
-      {queues?.length === 0 && place === undefined && (
-        <p class="soft">
-          There are no queues. A program makes one with <code>db.queue(name).add(value)</code>.
-        </p>
-      )}
-      {queues !== undefined && queues.length > 0 && <QueueTable queues={queues} />}
-      {place !== undefined && <QueueJobs key={place.queue} place={place} />}
+      <p>
+        <a href="#/queues">All queues</a>
+      </p>
+      <View reading={live.of('queues')} what="the counts">
+        {({ queues }) => {
+          const own = queues.filter(({ name }) => name === place.queue);
+          return own.length > 0 && <QueueTable queues={own} />;
+        }}
+      </View>
+      <QueueJobs key={place.queue} place={place} />
     </>
+  );
+}
+
+function NoQueues() {
+  return (
+    <p class="soft">
+      There are no queues. A program makes one with <code>db.queue(name).add(value)</code>.
+    </p>
   );
 }
 

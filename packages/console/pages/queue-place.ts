@@ -1,5 +1,9 @@
-// The addresses of the Queues page: `#/queues/queue=NAME&state=failed&job=ID`.
+// The addresses of the Queues page: `#/queues/queue=NAME&state=failed&job=ID?after=CURSOR`.
 import type { JobState } from '../src/api/queues.ts';
+import { field } from './address.ts';
+
+/** The page of jobs, as the cursors of the pages that lead to it. */
+export const jobPageFields = { after: field.list() };
 
 /** The states of jobs, with their titles. */
 export const jobStates: readonly (readonly [JobState, string])[] = [

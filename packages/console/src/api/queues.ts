@@ -55,7 +55,7 @@ export interface JobPage {
 export interface JobDetail {
   /** `null` if the queue neither has nor remembers the id. */
   readonly job: JobView | null;
-  /** Whether the console and the user's permissions allow a retry. */
+  /** Whether the console and the user's permissions allow a retry or a removal. */
   readonly isEditable: boolean;
 }
 

@@ -58,7 +58,7 @@ function demandsOfChange(path: string, body: unknown): readonly Demand[] {
   if (path === '/api/settings/preview') return [monitor];
   if (path.startsWith('/api/config/')) return changesConfig(configKeyOf(body));
   const asked = (body ?? {}) as Readonly<Record<string, unknown>>;
-  if (path === '/api/queues/retry') return [usesQueue('read', queueOf(asked)), usesQueue('write', queueOf(asked))];
+  if (path.startsWith('/api/queues/')) return [usesQueue('read', queueOf(asked)), usesQueue('write', queueOf(asked))];
   if (!['/api/data/check', '/api/data/put', '/api/data/delete', '/api/data/field'].includes(path))
     return [{ type: 'admin' }];
   return (['read', 'write'] as const).map((access) => usesKey(access, collectionOf(asked), bytesOf(asked['key'])));

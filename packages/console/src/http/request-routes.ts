@@ -64,6 +64,11 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
       if (await access().queue(queue).retry(id)) return {};
       return reply.code(409).send({ error: 'the queue has no failed job with this id' });
     });
+    changes.post('/api/queues/remove', async ({ body }, reply) => {
+      const { id, queue } = ofJob.parse(body);
+      if (await access().queue(queue).remove(id)) return {};
+      return reply.code(409).send({ error: 'the queue has no waiting, delayed or failed job with this id' });
+    });
     changes.post('/api/transactions/abort', ({ body }) => access().lockDiagnostics.abort(ofTransaction.parse(body).id));
     addDataChanges(changes, access);
   });
