@@ -29,6 +29,12 @@ export function withKeys<T>(context: CommandContext, place: InCollection, work: 
   return withConnection(context, async (data) => work(await keysOf(context, place, data), data));
 }
 
+/** As `withKeys`, for work that writes. @throws {CommandError} for an internal collection, before anything is sent. */
+export async function withKeysToWrite<T>(context: CommandContext, place: InCollection, work: KeyWork<T>): Promise<T> {
+  if (place.in !== undefined) (await import('./collection/internal-collection.ts')).refuseIfInternal(place.in);
+  return withKeys(context, place, work);
+}
+
 /** As `withKeys`, for work that only reads; see `withDataToRead`. */
 export async function withKeysToRead<T>(
   context: CommandContext,

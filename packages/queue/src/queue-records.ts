@@ -145,7 +145,9 @@ export function parseRecord<Record>(key: string, text: string, fits?: (record: R
   } catch {
     // The error below says more.
   }
-  throw invalid(`the key ${shown(key)} of the queue's collection holds no record of a queue; delete the key`);
+  throw invalid(
+    `the key ${shown(key)} of the queue's collection holds no record of a queue; delete the key in \`flotilla shell\``,
+  );
 }
 
 /** Whether a round can run a job with this state, and record its end. */

@@ -6,7 +6,7 @@ import { describeFailure } from '../failure.ts';
 import { counted } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
-import { withKeys } from '../with-keys.ts';
+import { withKeysToWrite } from '../with-keys.ts';
 import { CollectionTexts } from './collection-texts.ts';
 import { pairPages } from './pair-pages.ts';
 
@@ -23,7 +23,7 @@ export const importKeys: Command<ImportArguments> = async (context, args) => {
   const { interrupt } = context;
   const prefix = bytesFromArgument('--prefix', args.prefix ?? '', encodingOf(args));
   let copied = 0;
-  await withKeys(context, { in: args.name }, async (collection, connection) => {
+  await withKeysToWrite(context, { in: args.name }, async (collection, connection) => {
     // The pairs are stored bytes, as with --hex.
     const texts = new CollectionTexts(context, { hex: true, force: args.force }, collection);
     using display = new ProgressDisplay(context, () => ({ records: copied }));

@@ -29,6 +29,7 @@ import { byteCollection } from './byte-collection.ts';
 import type { InCollection } from './collection-option.ts';
 import type { TypedOption } from './entry-options.ts';
 import { type IndexFlags, indexOptionsOf } from './index-options.ts';
+import { refuseIfInternal } from './internal-collection.ts';
 import { pairPages } from './pair-pages.ts';
 import { whereOf } from './query/query.ts';
 
@@ -76,6 +77,7 @@ export const listIndexes: Command<InCollection> = async (context, args) => {
 
 /** `index create NAME`. */
 export const createIndex: Command<OneIndex & IndexFlags> = async (context, args) => {
+  refuseIfInternal(args.in);
   const definition = indexOptionsOf(args);
   const hasKeyPart = [definition.on].flat().some((field) => typeof field === 'object' && 'keyPart' in field);
   const index = await withClient(context, async (client, limits) => {

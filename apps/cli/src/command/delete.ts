@@ -6,7 +6,7 @@ import { describeFailure } from '../failure.ts';
 import { counted } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
 import { bytesFromArgument, encodingOf, keyFromArgument } from '../text-argument.ts';
-import { withKeys } from '../with-keys.ts';
+import { withKeysToWrite } from '../with-keys.ts';
 
 /** Arguments of `delete`: one of a key, a prefix and `all`. */
 export interface DeleteArguments extends TextOptions {
@@ -36,7 +36,7 @@ export const deleteKeys: Command<DeleteArguments> = async (context, args) => {
 };
 
 async function deleteKey(context: CommandContext, args: TextOptions, given: Uint8Array): Promise<number> {
-  await withKeys(context, args, async (keys) => {
+  await withKeysToWrite(context, args, async (keys) => {
     const key = await (await entryTexts(context, args, keys)).key(given, 'delete');
     await keys.delete(key, context.interrupt);
   });
@@ -49,7 +49,7 @@ async function deletePrefix(context: CommandContext, args: TextOptions, prefix: 
   const onProgress = (count: number): void => {
     deleted = count;
   };
-  await withKeys(context, args, async (keys) => {
+  await withKeysToWrite(context, args, async (keys) => {
     const range = await (await entryTexts(context, args, keys)).prefix(prefix, 'delete');
     using display = new ProgressDisplay(context, () => ({ records: deleted }));
     try {

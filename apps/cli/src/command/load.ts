@@ -21,7 +21,7 @@ import { findResumePoint, freshStart } from '../load/resume-point.ts';
 import type { TextInput } from '../load/text-input.ts';
 import { type TextArguments, withText } from '../load/with-text.ts';
 import { type EncodingOptions, encodingOf } from '../text-argument.ts';
-import { withKeys } from '../with-keys.ts';
+import { withKeysToWrite } from '../with-keys.ts';
 
 /** Arguments of `load`. */
 export interface LoadArguments extends EncodingOptions, KindOptions, TextArguments, Omit<ReadingOptions, 'encoding'> {
@@ -47,7 +47,7 @@ export const load: Command<LoadArguments> = (context, args) =>
     refuseWithoutCollection(args, ['keys', 'values']);
     const options = { ...args, encoding: encodingOf(args), typedRecord: recordOfLine };
     const reading = await inputReading(text, options, note, context.interrupt);
-    return withKeys(context, args, (keys) => run(context, keys, text, reading, args));
+    return withKeysToWrite(context, args, (keys) => run(context, keys, text, reading, args));
   });
 
 async function run(

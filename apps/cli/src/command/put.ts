@@ -5,7 +5,7 @@ import { type Command, CommandError, printOk } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { tooLarge } from '../load/record-line.ts';
 import { bytesFromArgument, encodingOf, keyFromArgument } from '../text-argument.ts';
-import { withKeys } from '../with-keys.ts';
+import { withKeysToWrite } from '../with-keys.ts';
 
 interface PutArguments extends TextOptions {
   readonly key: string;
@@ -21,7 +21,7 @@ export const put: Command<PutArguments> = async (context, args) => {
   }
   const encoding = encodingOf(args);
   const givenKey = keyFromArgument(args.key, args);
-  return withKeys(context, args, async (keys) => {
+  return withKeysToWrite(context, args, async (keys) => {
     const texts = await entryTexts(context, args, keys);
     const key = await texts.key(givenKey, 'write');
     const { maxKeyBytes, maxValueBytes } = keys.limits;

@@ -12,7 +12,7 @@ import { terminalKeys } from '../terminal-key.ts';
 import { encodingOf } from '../text-argument.ts';
 import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 import { escapeTsvField } from '../tsv-field.ts';
-import { withKeys } from '../with-keys.ts';
+import { withKeys, withKeysToWrite } from '../with-keys.ts';
 import type { TransactionOperation } from './operation-line.ts';
 import { readOperations } from './read-operations.ts';
 
@@ -43,7 +43,8 @@ export const txn: Command<TxnArguments> = async (context, args) => {
     );
   }
   const given = await withText(context, args, (text) => untilAborted(readOperations(text, encoding), interrupt));
-  return withKeys(context, args, async (stored, connection) => {
+  const changes = given.filter(({ type }) => type === 'put' || type === 'delete').length;
+  return (changes === 0 ? withKeys : withKeysToWrite)(context, args, async (stored, connection) => {
     const texts = await entryTexts(context, args, stored);
     const operations: TransactionOperation[] = [];
     for (const operation of given) operations.push(await meant(texts, operation));
@@ -57,7 +58,6 @@ export const txn: Command<TxnArguments> = async (context, args) => {
     const found = await transactions.transaction(apply, { signal: interrupt });
     const lineOf = await resultLines(context, args);
     for (const result of found) await terminal.write(`${lineOf(result)}\n`);
-    const changes = operations.filter(({ type }) => type === 'put' || type === 'delete').length;
     const count = `${changes} change${changes === 1 ? '' : 's'}`;
     if (terminal.isErrorTty) terminal.writeError(`${terminal.style('error', 'green', 'ok')}: ${count}\n`);
     return exitCode.ok;

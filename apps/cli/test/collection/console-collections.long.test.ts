@@ -416,6 +416,28 @@ test('shows a failed job to those who may read its queue, and retries it for tho
   expect(await ofQueue('job', payload)).toMatchObject({ job: { state: 'waiting' }, isEditable: true });
 });
 
+test("refuses to change a queue's records, and removes a job for those who may write its queue", async () => {
+  const queue = db.queue('prints');
+  await queue.add(1, { id: 'poster' });
+  const send = (path: string, payload: object) => app.inject({ method: 'POST', url: `/api/${path}`, payload, headers });
+  const records = db.collection('queue:prints', { values: 'bytes' });
+  const before = await Array.fromAsync(records.scan());
+  const ifVersion = (await records.getEntry('id/poster'))?.version;
+  const entry = { in: 'queue:prints', key: base64('id/poster'), ifVersion, value: base64('{}'), force: true };
+  rights = new Rights([grant('read', 'queue:prints'), grant('write', 'queue:prints')]);
+  for (const path of ['put', 'check', 'field', 'delete']) {
+    const answer = await send(`data/${path}`, { ...entry, name: 'a', before: null, field: { type: 'null', text: '' } });
+    expect([answer.statusCode, answer.json().error]).toEqual([400, expect.stringContaining('queue remove prints ID')]);
+  }
+  expect(await Array.fromAsync(records.scan())).toEqual(before);
+
+  const remove = async () => (await send('queues/remove', { queue: 'prints', id: 'poster' })).statusCode;
+  expect([await remove(), await remove()]).toEqual([200, 409]);
+  expect(await queue.counts()).toMatchObject({ waiting: 0 });
+  rights = new Rights([grant('read', 'queue:prints')]);
+  expect(await remove()).toBe(403);
+});
+
 test('tells the sizes of what the sender may read whole', async () => {
   for (const name of ['holds', 'decks', 'masts'])
     await db.collection(name).put('a', 'x'.repeat(name === 'decks' ? 900 : 9));

@@ -1,6 +1,6 @@
 // The routes of the Data page.
 import { Deadline, type Runtime } from '@flotilla/runtime';
-import { indexAsJson, indexText } from '@flotilla/transaction';
+import { indexAsJson, indexText, TransactionError, writeRefusalOf } from '@flotilla/transaction';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import type {
@@ -79,7 +79,12 @@ export function addDataReads(api: FastifyInstance, { access, allowsOf, isEditabl
     const [collection, queue] = [access().collection(selection.in), queueOf(selection.in)];
     const page = await readEntryPage(collection, selection, untilClosed(reply));
     const warning = await warningOf(collection, selection, page.pairs.length === 0);
-    return { ...page, ...(warning !== undefined && { warning }), isEditable: isEditable && queue === undefined, queue };
+    return {
+      ...page,
+      ...(warning !== undefined && { warning }),
+      isEditable: isEditable && writeRefusalOf(selection.in) === undefined,
+      queue,
+    };
   });
   api.get('/api/data/count', async ({ query }, reply): Promise<DataCount> => {
     const selection = entrySelection.parse(query);
@@ -124,25 +129,30 @@ export function addDataReads(api: FastifyInstance, { access, allowsOf, isEditabl
 
 /** Adds the routes that change keys and values, to a scope that refuses them in a read-only console. */
 export function addDataChanges(changes: FastifyInstance, access: () => ClusterAccess): void {
+  const writable = (name: string) => {
+    const refusal = writeRefusalOf(name);
+    if (refusal !== undefined) throw new TransactionError('invalidArgument', refusal);
+    return access().collection(name);
+  };
   changes.post('/api/data/put', { bodyLimit: maxBodyBytes }, async ({ body }) => {
     const { in: name } = space.parse(body);
     if (name === undefined) await changeData(access().client, dataPut.parse(body));
-    else await putEntry(access().collection(name), entryPut.parse(body));
+    else await putEntry(writable(name), entryPut.parse(body));
     return {};
   });
   changes.post('/api/data/check', { bodyLimit: maxBodyBytes }, ({ body }): Promise<EntryCheck> => {
-    return checkEntry(access().collection(inQuery.parse(body).in), entryPut.parse(body));
+    return checkEntry(writable(inQuery.parse(body).in), entryPut.parse(body));
   });
   changes.post('/api/data/field', { bodyLimit: maxBodyBytes }, async ({ body }): Promise<FieldChanged> => {
     const change = fieldChange.parse(body);
-    const collection = access().collection(change.in);
+    const collection = writable(change.in);
     await changeField(collection, change);
     return { pair: await readListedEntry(collection, change.key) };
   });
   changes.post('/api/data/delete', { bodyLimit: maxBodyBytes }, async ({ body }) => {
     const { in: name } = space.parse(body);
     if (name === undefined) await changeData(access().client, dataDelete.parse(body));
-    else await changeEntry(access().collection(name), entryDelete.parse(body));
+    else await changeEntry(writable(name), entryDelete.parse(body));
     return {};
   });
 }

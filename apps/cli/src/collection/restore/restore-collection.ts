@@ -2,12 +2,13 @@ import type { RestoreSource } from '@flotilla/archive';
 import { type flotillapb, physicalAt, timeOfPhysical } from '@flotilla/protocol';
 import { formatTime } from '@flotilla/runtime';
 import { firstVersionOf } from '@flotilla/scheduler-client';
-import { unknownTimeText } from '@flotilla/transaction';
+import { queueCollectionPrefix, unknownTimeText } from '@flotilla/transaction';
 import { openRestoreSource, type SourceArguments } from '../../backup/open-source.ts';
 import { type CommandContext, CommandError, withConnection } from '../../command-context.ts';
 import { exitCode } from '../../exit-code.ts';
 import { describeFailure } from '../../failure.ts';
 import { counted, grouped, shortDuration } from '../../load/progress.ts';
+import { refuseIfInternal } from '../internal-collection.ts';
 import { CollectionRestore, type RestoreCounts, type RestorePlan } from './collection-restore.ts';
 import { endOfArchive, type SavedMoment, withSavedCollection } from './saved-collection.ts';
 
@@ -26,6 +27,10 @@ export async function restoreCollection(
   context: CommandContext,
   args: CollectionArguments & SourceArguments,
 ): Promise<number> {
+  const target = args.as ?? args.in;
+  // The records of a queue agree with each other only as a whole.
+  const isWholeQueue = args.merge !== true && [args.in, target].every((name) => name.startsWith(queueCollectionPrefix));
+  if (!isWholeQueue) refuseIfInternal(target);
   const source = await openRestoreSource(context, args, { readsVersions: true });
   return restoreFrom(context, source, args).finally(() => source.close());
 }
