@@ -19,16 +19,23 @@ export function spanOfRequest(keys: readonly Uint8Array[], drawn: Uint8Array): K
   );
 }
 
-/** Tells the meter what a region boundary among the keys of a prewrite adds, or among those of its whole transaction if it names them. */
+/**
+ * Tells the meter what a region boundary among the keys of a prewrite adds, and among those of its whole transaction. A commit in several
+ * requests counts once, at its primary key. A checked read counts too, since a boundary between it and a write costs the same two phases.
+ */
 export function notePrewrite(meter: RequestMeter | undefined, request: kvrpcpb.PrewriteRequest): void {
-  const { mutations, primaryLock, reads, secondaries, tryOnePc } = request;
+  const { extent, mutations, primaryLock, reads, secondaries, tryOnePc } = request;
   const isWhole = tryOnePc || reads !== undefined;
-  meter?.noteCommit?.(isWhole ? 'transaction' : 'part', mutations.length, () => {
+  const hasReads = reads !== undefined && reads.keys.length + reads.ranges.length > 0;
+  meter?.noteCommit?.(isWhole ? 'transaction' : 'part', Math.max(mutations.length, hasReads ? 2 : 0), () => {
     const [first, ...others] = mutations.map(({ key }) => key);
     const read = reads === undefined ? [] : [...reads.keys, ...reads.ranges.map(({ startKey }) => startKey)];
     return spanOfKeys(first as Uint8Array, [...others, ...read]);
   });
-  if (!isWhole) meter?.noteCommit?.('transaction', 1 + secondaries.length, () => spanOfKeys(primaryLock, secondaries));
+  if (isWhole) return;
+  const keyCount = extent === undefined ? 1 + secondaries.length : Math.max(2, extent.writes);
+  const others = extent === undefined ? secondaries : [extent.firstKey, extent.lastKey];
+  meter?.noteCommit?.('transaction', keyCount, () => spanOfKeys(primaryLock, others));
 }
 
 /** The span of some users' keys, as keys of the cluster. */

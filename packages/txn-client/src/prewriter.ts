@@ -307,13 +307,14 @@ export class Prewriter {
       this.#minCommitTs === leaderTimestamp || (hasSnapshot && sent.every(({ presumed }) => presumed === undefined)),
       'a prewrite with preconditions, or without a snapshot, leaves its timestamp to the leader',
     );
+    const isWhole = mayCommitAtOnce && items.length === mutations.length;
+    const hasPrimary = (): boolean => sent.some(({ key }) => compareKeys(key, primary) === 0);
     const secondaries: Uint8Array[] = [];
-    if (isAsync && sent.some(({ key }) => compareKeys(key, primary) === 0)) {
+    if (isAsync && hasPrimary()) {
       for (const { mutation } of mutations)
         if (compareKeys(mutation.key, primary) !== 0) secondaries.push(mutation.key);
     }
     const lockTtl = ttlMs();
-    const isWhole = mayCommitAtOnce && items.length === mutations.length;
     return kvrpcpb.PrewriteRequest.create({
       context,
       mutations: sent,
@@ -331,6 +332,7 @@ export class Prewriter {
       // A wait until the deadline would leave the outcome unknown.
       waitMs:
         restsOn === 'freshSnapshot' || givesWay ? Math.floor(Math.min(this.#deps.maxWaitMs, time.waitLeftMs / 2)) : 0,
+      extent: !(isWhole || isAsync) && hasPrimary() ? extentOf(this.#plan) : undefined,
       hasNoSnapshot: hasSnapshot ? undefined : true,
       isRepeated: hasSnapshot ? undefined : this.hasLostAnswer,
       claimId: reservation?.id ?? this.#turn?.claimId,
@@ -373,6 +375,22 @@ export class Prewriter {
     else if (takenError !== undefined) throw this.#giveUp(takenError, mayHaveLocks);
     return byTransaction(errors.flatMap(({ locked }) => locked ?? []));
   }
+}
+
+/**
+ * The keys that one region would need for a commit in one request. From them the scheduler learns which region boundaries are not worth
+ * their two phases. A large transaction has none, as it needs several requests in any case.
+ */
+function extentOf({ mutations, primary, reads }: CommitPlan): kvrpcpb.CommitExtent | undefined {
+  if (mutations.length > maxBatchItems) return undefined;
+  const written = mutations.map(({ mutation }) => mutation.key);
+  const read = reads === undefined ? [] : [...reads.keys, ...reads.ranges.map(({ startKey }) => startKey)];
+  let [firstKey, lastKey] = [primary, primary];
+  for (const key of [...written, ...read]) {
+    if (compareKeys(key, firstKey) < 0) firstKey = key;
+    else if (compareKeys(key, lastKey) > 0) lastKey = key;
+  }
+  return { firstKey, lastKey, writes: written.length };
 }
 
 /** Picks the failure to report: a refusal says more than a timeout or a missing answer. */

@@ -248,6 +248,13 @@ export const transactionFields = {
     ...{ lockTtl, useAsyncCommit: flag, tryOnePc: flag, waitMs: boundedByHandler },
     ...reservationFields,
     reads: checkedReads,
+    extent: message<kvrpcpb.CommitExtent, unknown>({
+      ...{ firstKey: bound, lastKey: bound },
+      writes: valid(
+        (count: number) => count <= maxKeys,
+        (count) => `${count}, the limit is ${maxKeys}`,
+      ),
+    }),
     hasNoSnapshot: flag,
     isRepeated: flag,
   }),

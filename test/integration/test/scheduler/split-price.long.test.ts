@@ -38,6 +38,20 @@ async function start() {
         tx.in(orders).put(anyKey(), {});
         tx.in(stock).put(anyKey(), {});
       }),
+    /** Transactions whose reads are checked, and which so commit without a list of their keys. */
+    checked: {
+      'read, and write to both collections': () =>
+        db.transaction(async (tx) => {
+          await tx.in(orders).get(anyKey());
+          tx.in(orders).put(anyKey(), {});
+          tx.in(stock).put(anyKey(), {});
+        }),
+      'read one collection and write a key of the other': () =>
+        db.transaction(async (tx) => {
+          await tx.in(stock).getMany([anyKey(), anyKey(), anyKey()]);
+          tx.in(orders).put(anyKey(), {});
+        }),
+    },
     /** Makes calls for some seconds, and tells each number of regions that the cluster has had meanwhile. */
     async offer(seconds: number, call: () => Promise<unknown>): Promise<number[]> {
       const counts = [regions().length];
@@ -72,6 +86,17 @@ test('a split stays while it pays, and is undone for good once the transactions 
   expect(falling.at(-1)).toBe(1);
   expect(falling).toEqual(falling.toSorted().toReversed());
 });
+
+test.each(['read, and write to both collections', 'read one collection and write a key of the other'] as const)(
+  'a split is undone for good by serializable transactions that %s',
+  async (kind) => {
+    const { checked, offer, putApart } = await start();
+    expect((await offer(16, putApart)).at(-1)).toBeGreaterThan(1);
+    const falling = await offer(24, checked[kind]);
+    expect(falling.at(-1)).toBe(1);
+    expect(falling).toEqual(falling.toSorted().toReversed());
+  },
+);
 
 test('a split is also undone under a load that comes in bursts, or that is too light to be spread', async () => {
   const { cluster, core, offer, putApart, putTogether } = await start();

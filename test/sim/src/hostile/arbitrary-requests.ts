@@ -115,6 +115,7 @@ export class ArbitraryRequests {
   #valueOf({ isBigint, message, name, type }: FieldDescription): unknown {
     if (name === 'context') return this.#anyContext();
     if (name === 'bounds') return this.#bounds();
+    if (name === 'extent') return this.#extent();
     if (name === 'collection') return oneOf(this.#random, [this.#collection, this.#collection, usersName, '']);
     // A nearby read needs the permissions for all its reads, and makes the first.
     if (/^(get|scan|count)$/.test(name) && message !== undefined && this.#random.fraction() < 0.5) return undefined;
@@ -137,6 +138,13 @@ export class ArbitraryRequests {
     const bound = () =>
       oneOf(this.#boundsRandom, [0, 20, Number.NaN, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY]);
     return this.#boundsRandom.fraction() < 0.25 ? { min: bound(), max: bound() } : undefined;
+  }
+
+  #extent(): kvrpcpb.CommitExtent | undefined {
+    const random = this.#boundsRandom;
+    if (random.fraction() < 0.75) return undefined;
+    const key = () => oneOf(random, [new Uint8Array(0), this.#own, this.#foreign]);
+    return { firstKey: key(), lastKey: key(), writes: oneOf(random, [0, 1, 20, 2 ** 32 - 1]) };
   }
 
   #key(name: string): Uint8Array {
