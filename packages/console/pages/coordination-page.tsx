@@ -1,42 +1,33 @@
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
-import type {
-  ConfigEntryView,
-  Coordination,
-  LeaseView,
-  LineView,
-  PlaceView,
-  ServiceView,
-} from '../src/api/coordination.ts';
+import type { Coordination, LeaseView, LineView, PlaceView, ServiceView } from '../src/api/coordination.ts';
+import { visibleText } from '../src/visible-text.ts';
 import { Column } from './column.tsx';
-import { ConfigHistoryCard } from './config-history.tsx';
-import { ConnectionNotice } from './connection-notice.tsx';
+import { ConfigCard } from './config-card.tsx';
+import { ConfigList } from './config-list.tsx';
 import { useLive } from './live.ts';
 import type { PageProps } from './page.ts';
-import { counted, moment, span, whole } from './quantity.ts';
+import { counted, span, whole } from './quantity.ts';
+import { View } from './view.tsx';
 
 /** The page of locks, services, configuration and their leases. */
 export function CoordinationPage({ rest: chosen }: PageProps) {
-  const live = useLive<{ readonly coordination: Coordination }>(['coordination']);
-  const { coordination } = live.values;
+  const reading = useLive<{ readonly coordination: Coordination }>(['coordination']).of('coordination');
   return (
     <>
-      <ConnectionNotice live={live} />
-      {coordination === undefined ? (
-        <p class="soft">Asking the cluster …</p>
-      ) : (
-        <>
-          <Lines title="Locks" lines={coordination.lines.filter(({ kind }) => kind !== 'election')} holder="Held by" />
-          <Lines
-            title="Elections"
-            lines={coordination.lines.filter(({ kind }) => kind === 'election')}
-            holder="Led by"
-          />
-          <Services services={coordination.services} count={coordination.serviceCount} />
-          <ConfigEntries entries={coordination.config} count={coordination.configCount} chosen={chosen} />
-          <Leases leases={coordination.leases} count={coordination.leaseCount} />
-        </>
-      )}
+      {chosen !== '' && <ConfigCard key={chosen} name={chosen} />}
+      <View reading={reading} what="the locks and services">
+        {({ lines, services, serviceCount }) => (
+          <>
+            <Lines title="Locks" lines={lines.filter(({ kind }) => kind !== 'election')} holder="Held by" />
+            <Lines title="Elections" lines={lines.filter(({ kind }) => kind === 'election')} holder="Led by" />
+            <Services services={services} count={serviceCount} />
+          </>
+        )}
+      </View>
+      <ConfigList chosen={chosen} />
+      <div class="view" data-state={reading.state}>
+        {reading.value !== undefined && <Leases leases={reading.value.leases} count={reading.value.leaseCount} />}
+      </div>
     </>
   );
 }
@@ -73,7 +64,7 @@ interface LinesProps {
 function Lines({ title, holder, lines }: LinesProps) {
   return (
     <Part title={title} count={lines.length}>
-      <table>
+      <table class="lines">
         <thead>
           <tr>
             <Column title="Name" />
@@ -105,10 +96,11 @@ const shownPlaces = 5;
 function Places({ places, isHolding }: { readonly places: readonly PlaceView[]; readonly isHolding: boolean }) {
   return (
     <ul class="places">
-      {places.slice(0, shownPlaces).map(({ owner, isShared, token, sinceMs }) => (
+      {places.slice(0, shownPlaces).map(({ owner, program, isShared, token, sinceMs }) => (
         <li key={token}>
-          {owner || 'somebody without a name'}
+          {visibleText(program ?? owner) || 'somebody without a name'}
           {isShared && ' (shared)'}
+          {program !== undefined && owner !== '' && <span class="address">proclaims {visibleText(owner)}</span>}
           <span class="address">
             {sinceMs !== null && ageText(span(Date.now() - sinceMs), isHolding)}token {token}
           </span>
@@ -127,7 +119,7 @@ function ageText(age: string, isHolding: boolean): string {
 function Services({ services, count }: { readonly services: readonly ServiceView[]; readonly count: number }) {
   return (
     <Part title="Services" count={count} listed={services.length}>
-      <table>
+      <table class="lines">
         <thead>
           <tr>
             <Column title="Service" />
@@ -157,54 +149,6 @@ function Services({ services, count }: { readonly services: readonly ServiceView
         </tbody>
       </table>
     </Part>
-  );
-}
-
-interface ConfigEntriesProps {
-  readonly entries: readonly ConfigEntryView[];
-  readonly count: number;
-  readonly chosen: string;
-}
-
-function ConfigEntries({ entries, count, chosen }: ConfigEntriesProps) {
-  const [search, setSearch] = useState('');
-  const found = entries.filter(({ key }) => key.includes(search));
-  const open = entries.find(({ key }) => key === chosen);
-  return (
-    <>
-      <Part title="Configuration" count={count} listed={entries.length}>
-        <div class="controls inner">
-          <label>
-            Search
-            <input type="search" value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
-          </label>
-        </div>
-        <table class="pairs">
-          <thead>
-            <tr>
-              <Column title="Key" />
-              <Column title="Value" />
-              <Column title="Changed" />
-            </tr>
-          </thead>
-          <tbody>
-            {found.map(({ key, value, updatedAtMs, author }) => (
-              <tr key={key} class={key === chosen ? 'chosen' : undefined}>
-                <th scope="row">
-                  <a href={`#/coordination/${encodeURIComponent(key)}`}>{key}</a>
-                </th>
-                <td>{value}</td>
-                <td class="time">
-                  {updatedAtMs === 0 ? '–' : moment(updatedAtMs)}
-                  {author !== '' && ` by ${author}`}
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </Part>
-      {chosen !== '' && <ConfigHistoryCard key={chosen} name={chosen} latest={open?.version} />}
-    </>
   );
 }
 

@@ -1,16 +1,9 @@
-import { useState } from 'preact/hooks';
-import type {
-  Decisions,
-  OperatorView,
-  SchedulerView,
-  SettingPreview,
-  Settings,
-  SettingView,
-} from '../src/api/regions.ts';
-import { ConnectionNotice } from './connection-notice.tsx';
+import type { Decisions, OperatorView, SchedulerView, Settings } from '../src/api/regions.ts';
+import { field, useAddress } from './address.ts';
 import { useLive } from './live.ts';
-import { clock, counted, moment, span, whole } from './quantity.ts';
-import { post } from './request.ts';
+import { clock, counted, moment, span } from './quantity.ts';
+import { SettingForm } from './setting-preview.tsx';
+import { View } from './view.tsx';
 
 interface Topics {
   readonly decisions: Decisions;
@@ -20,77 +13,100 @@ interface Topics {
 /** The page of the scheduler's operators and recent decisions, with a preview of changed settings. */
 export function DecisionPage() {
   const live = useLive<Topics>(['decisions', 'settings']);
-  const { decisions, settings } = live.values;
   return (
-    <>
-      <ConnectionNotice live={live} />
-      {decisions === undefined && <p class="soft">Asking the scheduler …</p>}
-      {decisions !== undefined && <OperatorList operators={decisions.operators} />}
-      {decisions !== undefined && <SchedulerList schedulers={decisions.schedulers} />}
-      {settings !== undefined && <SettingForm settings={settings.settings} />}
-    </>
+    <View reading={live} what="the scheduler's decisions">
+      {({ decisions, settings }) => (
+        <>
+          {decisions !== undefined && <OperatorList decisions={decisions} />}
+          {decisions !== undefined && <SchedulerList schedulers={decisions.schedulers} />}
+          {settings !== undefined && <SettingForm settings={settings.settings} />}
+        </>
+      )}
+    </View>
   );
 }
+
+const fields = { all: field.flag() };
 
 /** The most operators that are listed: running ones, and finished ones. */
 const mostRunning = 50;
 const fewEnded = 6;
 
-function OperatorList({ operators }: { readonly operators: readonly OperatorView[] }) {
+function OperatorList({ decisions }: { readonly decisions: Decisions }) {
+  const { operators } = decisions;
   const running = operators.filter(({ state }) => state === 'running');
   const ended = operators.filter(({ state }) => state !== 'running');
-  const [showsAll, setShowsAll] = useState(false);
+  const { view, setView } = useAddress(fields);
   return (
     <section aria-labelledby="operators-title">
       <h2 id="operators-title">Changes of regions</h2>
       <p class="soft">
         {running.length === 0 ? 'Nothing is under way.' : `${counted(running.length, 'change')} under way.`}
-        {ended.length > 0 && ` ${counted(ended.length, 'change')} ended lately.`}
+        {running.length > mostRunning && ` The first ${mostRunning} are listed.`}
+        {ended.length > 0 && ` ${counted(ended.length, 'change')} ended lately.`} {memoryOf(decisions)}
       </p>
       {operators.length > 0 && (
         <ul class="operators">
-          {[...running.slice(0, mostRunning), ...ended.slice(0, showsAll ? ended.length : fewEnded)].map((operator) => (
+          {[...running.slice(0, mostRunning), ...ended.slice(0, view.all ? ended.length : fewEnded)].map((operator) => (
             <OperatorItem key={operator.id} operator={operator} />
           ))}
         </ul>
       )}
-      {!showsAll && ended.length > fewEnded && (
-        <button type="button" onClick={() => setShowsAll(true)}>
-          Show all that have ended
+      {ended.length > fewEnded && (
+        <button type="button" onClick={() => setView({ all: !view.all })}>
+          {view.all ? 'Show only the latest' : 'Show all that have ended'}
         </button>
       )}
     </section>
   );
 }
 
+/** The origins of operators. A scheduler of release 0.8 tells no more than these. */
 const causes: Readonly<Record<string, string>> = {
-  admin: 'ordered by an administrator',
-  replica: 'to give the region the replicas that it should have',
+  admin: 'an administrator has ordered it',
+  replica: 'the region lacks a replica, or has one in the wrong place',
+  balance: 'the stores have uneven shares of the regions or of their leaders',
+  'hot-region': 'a store has more than its share of the load',
+  merge: 'the region is small',
 };
 
-function isToday(atMs: number): boolean {
-  return new Date(atMs).toDateString() === new Date().toDateString();
+function causeOf({ kind, purpose, source }: OperatorView): string {
+  if (kind === 'admin' || purpose === '') return causes[kind] ?? 'a placement rule asks for it';
+  return `${purpose} (${source})`;
 }
 
-function OperatorItem({
-  operator: { regionId, kind, state, reason, ageMs, beganAtMs, steps },
-}: {
-  readonly operator: OperatorView;
-}) {
+function outcomeOf({ ageMs, reason, state }: OperatorView): string {
+  if (state === 'unknown') return "under way when the scheduler's leader changed; its outcome is unknown";
+  return `${state} ${state === 'running' ? 'for' : 'after'} ${span(ageMs)}${reason && `: ${reason}`}`;
+}
+
+/** The scheduler keeps its decisions only in the memory of its leader. */
+function memoryOf({ ledSinceMs, operators }: Decisions): string {
+  if (ledSinceMs === undefined) return 'The scheduler forgets its decisions when it restarts or its leader changes.';
+  const hasEarlier = operators.some(({ beganAtMs = 0 }) => beganAtMs < ledSinceMs - 1_000);
+  const earlier = hasEarlier
+    ? 'Of earlier decisions, only those that this console has seen are listed'
+    : 'Earlier decisions are not listed';
+  return `The scheduler started, or its leader changed, at ${timeOf(ledSinceMs)}. ${earlier}; the log of the former leader has all.`;
+}
+
+function timeOf(atMs: number): string {
+  return new Date(atMs).toDateString() === new Date().toDateString() ? clock(atMs) : moment(atMs);
+}
+
+function OperatorItem({ operator }: { readonly operator: OperatorView }) {
+  const { regionId, state, beganAtMs, steps } = operator;
   return (
     <li class={state === 'running' ? 'running' : state === 'done' ? 'done' : 'failed'}>
       <div>
         {beganAtMs !== undefined && (
           <time class="soft" dateTime={new Date(beganAtMs).toISOString()}>
-            {isToday(beganAtMs) ? clock(beganAtMs) : moment(beganAtMs)}{' '}
+            {timeOf(beganAtMs)}{' '}
           </time>
         )}
-        <a href={`#/regions/${regionId}`}>Region {regionId}</a>{' '}
-        <span class="soft">
-          {state} {state === 'running' ? 'for' : 'after'} {span(ageMs)}, {causes[kind] ?? `wanted by ${kind}`}
-          {reason !== '' && `: ${reason}`}
-        </span>
+        <a href={`#/regions/${regionId}`}>Region {regionId}</a> <span class="soft">{outcomeOf(operator)}</span>
       </div>
+      <p class="purpose">Reason: {causeOf(operator)}</p>
       <ol class="steps">
         {steps.map(({ what, isDone }) => (
           <li key={what} class={isDone ? 'done' : undefined}>
@@ -111,7 +127,13 @@ function SchedulerList({ schedulers }: { readonly schedulers: readonly Scheduler
         {schedulers.map(({ name, isPaused, runs, idleMs, results }) => (
           <article key={name} class={results.length === 0 ? 'card' : 'card wide'}>
             <h3>{name}</h3>
-            <p class="soft">{isPaused ? 'paused' : `ran ${whole(runs)} times, last ${span(idleMs)} ago`}</p>
+            <p class="soft">
+              {isPaused
+                ? 'paused'
+                : runs === 0
+                  ? 'has not run yet'
+                  : `ran ${counted(runs, 'time')}, last ${span(idleMs)} ago`}
+            </p>
             {results.length === 0 ? (
               <p class="soft">It has found nothing to do.</p>
             ) : (
@@ -125,76 +147,5 @@ function SchedulerList({ schedulers }: { readonly schedulers: readonly Scheduler
         ))}
       </div>
     </section>
-  );
-}
-
-function SettingForm({ settings }: { readonly settings: readonly SettingView[] }) {
-  const [name, setName] = useState(settings[0]?.name ?? '');
-  const [draft, setDraft] = useState<string | undefined>(undefined);
-  const [answer, setAnswer] = useState<SettingPreview | string | undefined>(undefined);
-  const setting = settings.find((each) => each.name === name);
-  const value = draft ?? setting?.value ?? '';
-  const ask = async (event: Event): Promise<void> => {
-    event.preventDefault();
-    setAnswer(undefined);
-    setAnswer(
-      await post<SettingPreview>('api/settings/preview', { name, value }).catch((error: Error) => error.message),
-    );
-  };
-  return (
-    <section aria-labelledby="settings-title">
-      <h2 id="settings-title">What would another setting move?</h2>
-      <form class="card" onSubmit={ask}>
-        <div class="controls">
-          <label>
-            Setting
-            <select
-              value={name}
-              onChange={(event) => {
-                setName(event.currentTarget.value);
-                setDraft(undefined);
-                setAnswer(undefined);
-              }}
-            >
-              {settings.map((each) => (
-                <option key={each.name} value={each.name}>
-                  {each.name}
-                </option>
-              ))}
-            </select>
-          </label>
-          <label>
-            Value
-            <input type="text" value={value} onInput={(event) => setDraft(event.currentTarget.value)} />
-          </label>
-          <button type="submit">Show what it would move</button>
-        </div>
-        <p class="soft">
-          {name}: {setting?.what}. Now {setting?.value || 'empty'}, by default {setting?.defaultValue || 'empty'}.
-        </p>
-        <div role="status">{answer !== undefined && <PreviewAnswer answer={answer} change={`${name}=${value}`} />}</div>
-      </form>
-    </section>
-  );
-}
-
-function PreviewAnswer({ answer, change }: { readonly answer: SettingPreview | string; readonly change: string }) {
-  if (typeof answer === 'string') return <p>{answer}</p>;
-  return (
-    <>
-      <p>
-        {answer.moves.length === 0
-          ? 'Nothing would move.'
-          : `${answer.hasMore ? 'More than ' : ''}${counted(answer.moves.length, 'change')} would begin:`}
-      </p>
-      <ul class="plain">
-        {answer.moves.map((move) => (
-          <li key={move}>{move}</li>
-        ))}
-      </ul>
-      <p class="soft">
-        Nothing has been changed. To change it: <code>flotilla scheduler set {change}</code>
-      </p>
-    </>
   );
 }

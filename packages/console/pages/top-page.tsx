@@ -1,27 +1,32 @@
 import type { ComponentChildren } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { LoadOrder, LoadStats, LoadView } from '../src/api/top.ts';
+import { field, useAddress } from './address.ts';
 import { Column } from './column.tsx';
 import { Notice } from './notice.tsx';
-import { bytes, delay, rate, span } from './quantity.ts';
-import { get } from './request.ts';
+import { bytes, clock, delay, rate, span } from './quantity.ts';
+import { useRead } from './read.ts';
+import { View } from './view.tsx';
 
 const pauseMs = 2_000;
 const orders: readonly LoadOrder[] = ['time', 'calls', 'bytes'];
+const addressFields = { sort: field.oneOf(orders) };
 
 /** The page that tells who causes the load, as `flotilla top` does. */
 export function TopPage() {
-  const [order, setOrder] = useState<LoadOrder>('time');
+  const { view, setView } = useAddress(addressFields);
   const [isPaused, setPaused] = useState(false);
-  const { failure, view } = useLoad(order, isPaused);
-  const notices = [...(failure === undefined ? [] : [failure]), ...(view?.missingStores ?? []).map(({ what }) => what)];
+  // What each visitor may see differs, so this is no topic of the live connection.
+  const load = useRead<LoadView>('api/top', view, { everyMs: isPaused ? undefined : pauseMs });
   return (
     <div class="top">
-      <Notice role="status" text={notices.map((text) => `${text}.`).join(' ')} />
       <div class="controls">
         <label>
           Sort by
-          <select value={order} onChange={({ currentTarget }) => setOrder(currentTarget.value as LoadOrder)}>
+          <select
+            value={view.sort}
+            onChange={({ currentTarget }) => setView({ sort: currentTarget.value as LoadOrder })}
+          >
             {orders.map((each) => (
               <option key={each}>{each}</option>
             ))}
@@ -30,41 +35,25 @@ export function TopPage() {
         <button type="button" onClick={() => setPaused(!isPaused)}>
           {isPaused ? 'Go on' : 'Pause'}
         </button>
-        <span class="soft">{view === undefined ? 'Asking the stores …' : summaryOf(view)}</span>
       </div>
-      {view !== undefined && <Tables view={view} />}
+      <View reading={load} what="the stats">
+        {(found) => (
+          <>
+            <Notice role="status" text={found.missingStores.map(({ what }) => `${what}.`).join(' ')} />
+            <p class="soft">{summaryOf(found, isPaused || load.state !== 'fresh' ? load.atMs : undefined)}</p>
+            <Tables view={found} />
+          </>
+        )}
+      </View>
     </div>
   );
 }
 
-/** Asks again and again while the page is seen. What each visitor may see differs, so this is no topic of the live connection. */
-function useLoad(sort: LoadOrder, isPaused: boolean): { readonly view?: LoadView; readonly failure?: string } {
-  const [state, setState] = useState<{ readonly view?: LoadView; readonly failure?: string }>({});
-  useEffect(() => {
-    if (isPaused) return undefined;
-    let isCurrent = true;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const ask = async (): Promise<void> => {
-      const answer = document.hidden
-        ? undefined
-        : await get<LoadView>('api/top', { sort }).catch((error: Error) => error);
-      if (!isCurrent) return;
-      if (answer instanceof Error) setState((last) => ({ ...last, failure: `No new stats: ${answer.message}` }));
-      else if (answer !== undefined) setState({ view: answer });
-      timer = setTimeout(ask, pauseMs);
-    };
-    void ask();
-    return () => {
-      isCurrent = false;
-      clearTimeout(timer);
-    };
-  }, [sort, isPaused]);
-  return state;
-}
-
-function summaryOf({ seconds, total }: LoadView): string {
+/** `endMs` is given for stats that are no longer renewed. */
+function summaryOf({ seconds, total }: LoadView, endMs: number | undefined): string {
   const { readsPerSecond: reads, refusedPerSecond: refused, writesPerSecond: writes } = total;
-  return `In the last ${seconds} s: reads ${rate(reads)}, writes ${rate(writes)}, refused ${rate(refused)}`;
+  const when = endMs === undefined ? `In the last ${seconds} s` : `In the ${seconds} s before ${clock(endMs)}`;
+  return `${when}: reads ${rate(reads)}, writes ${rate(writes)}, refused ${rate(refused)}`;
 }
 
 /** A column: its title, its cell, and whether that is a number. The first column names the row. */
@@ -91,7 +80,7 @@ const stats: readonly Field<LoadStats>[] = [
 ];
 
 function Tables({ view }: { readonly view: LoadView }) {
-  const about = (perSecond: number): string => (perSecond === 0 ? '–' : `about ${rate(perSecond)}`);
+  const about = (perSecond: number): string => (perSecond === 0 ? '–' : `~${rate(perSecond)}`);
   return (
     <>
       <Table

@@ -1,3 +1,4 @@
+import { ConflictError, VersionConflictError } from '@flotilla/coordination';
 import { nextTurn } from '@flotilla/runtime';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as z from 'zod';
@@ -61,15 +62,24 @@ export function addConfigChanges(api: FastifyInstance, access: DataRouteOptions[
   api.post('/api/config/set', { bodyLimit }, async ({ body }): Promise<ConfigWritten> => {
     const { comment, ifVersion, key, value } = setting.parse(body);
     const options = { author, comment: comment || undefined, metadata: await metadataOf(key), version: ifVersion };
-    return { version: String((await center().set(key, value, options)).version) };
+    return { version: String((await center().set(key, value, options).catch(explain)).version) };
   });
   api.post('/api/config/delete', async ({ body }) => {
     const { ifVersion, key } = deletion.parse(body);
-    return { existed: await center().delete(key, { author, version: ifVersion }) };
+    return { existed: await center().delete(key, { author, version: ifVersion }).catch(explain) };
   });
   api.post('/api/config/rollback', async ({ body }): Promise<ConfigWritten> => {
     const { ifVersion, key, version: target } = rollback.parse(body);
     const options = { author, metadata: await metadataOf(key), version: ifVersion };
-    return { version: String((await center().rollback(key, target, options)).version) };
+    return { version: String((await center().rollback(key, target, options).catch(explain)).version) };
   });
+}
+
+/** Words a conflict for somebody who has seen a value, and has named no version. */
+function explain(cause: unknown): never {
+  if (!(cause instanceof VersionConflictError)) throw cause;
+  const { actualVersion, expectedVersion } = cause;
+  if (expectedVersion === 0n) throw new ConflictError('the key has a value already', { cause });
+  const since = actualVersion === 0n ? 'was deleted meanwhile' : `was changed meanwhile, to version ${actualVersion}`;
+  throw new ConflictError(`version ${expectedVersion} was shown, but the value ${since}`, { cause });
 }
