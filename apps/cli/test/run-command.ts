@@ -23,6 +23,8 @@ export class CommandBench {
   /** The last taker of signals, which a test can send some. */
   signalTaker: ((signal: NodeJS.Signals) => void) | undefined;
   /** The time at which every command line runs. */
+  /** For a command that runs a store of its own. */
+  hasRealTime = false;
   readonly nowMs = timelessRuntime(undefined).clock.wallMs();
   #backend: Promise<CoordinationBackend> | undefined;
   /** Called at each pause of a command, which then goes on at once; without it, time stands still. */
@@ -30,7 +32,7 @@ export class CommandBench {
 
   /** Runs one command line to its exit code, with a terminal of its own. */
   async run(...args: readonly string[]): Promise<number> {
-    const runtime = timelessRuntime(this.onPause);
+    const runtime = this.hasRealTime ? systemRuntime : timelessRuntime(this.onPause);
     const { signal: interrupt } = this.interrupt;
     try {
       return await runProgram(args, {

@@ -51,9 +51,12 @@ export class Examination {
   scheduler: SchedulerDataSummary | undefined;
   readonly #context: CommandContext;
   readonly #known = new DamageList();
+  readonly #readsAllValues: boolean;
 
-  constructor(context: CommandContext, directory: DataDirectory, copy: PrivateCopy) {
+  /** Without `readsAllValues`, a value of the kv database meets its checksum only when the command reads that value. */
+  constructor(context: CommandContext, directory: DataDirectory, copy: PrivateCopy, readsAllValues = true) {
     this.#context = context;
+    this.#readsAllValues = readsAllValues;
     this.directory = directory;
     this.copy = copy;
     this.findings = directory.markerDamage.map((damage) => findingOf('marker', damage));
@@ -107,7 +110,8 @@ export class Examination {
     if (!existsSync(original)) return false;
     return this.#attempt(part, original, async () => {
       await withProgress(this.#context, `copying ${name}`, () => copy.copy(name));
-      if (!this.has(part) && (await this.#areValuesWhole(name))) return;
+      const isTrusted = name === 'kv' && !this.#readsAllValues;
+      if (!this.has(part) && (isTrusted || (await this.#areValuesWhole(name)))) return;
       const lost = await withProgress(this.#context, `finding what is whole in ${name}`, (onProgress) =>
         copy.acceptDamage(name, { signal, onProgress }),
       );

@@ -13,7 +13,7 @@ export async function backUpDirectories(
   file: string,
 ): Promise<BackupSize> {
   const directories = await Promise.all(paths.map(identifyDirectory));
-  return withRemains(context, directories, false, async ({ gather, ranges, scheduler, stores }) => {
+  return withRemains(context, directories, 'allData', async ({ gather, ranges, scheduler, stores }) => {
     refuseIncomplete(context, { ranges, stores }, 'no backup was written');
     await gather();
     if ((await stores[0].copy.open('kv')).getSync(dataKey('default', restoreMarkKey)) !== undefined)

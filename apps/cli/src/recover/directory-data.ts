@@ -26,10 +26,14 @@ export async function withDirectoryData<T>(
   work: (data: DataAccess) => Promise<T>,
 ): Promise<T> {
   const directories = await Promise.all(paths.map(identifyDirectory));
-  return withRemains(context, directories, false, async (remains) => {
+  return withRemains(context, directories, 'query', async (remains) => {
     const ranges = remains.ranges.filter((range) => rangesOf(read).some((needed) => overlap(range, needed)));
     refuseIncomplete(context, { ranges, stores: remains.stores }, 'nothing was read');
-    return withCopyOpen(context, await makeClusterOfCopy(context, remains), work);
+    return withCopyOpen(context, await makeClusterOfCopy(context, remains), work).catch((error: unknown) => {
+      // A read that meets damage names the file.
+      if (Error.isError(error)) error.message = remains.stores[0].copy.aboutOriginal(error.message);
+      throw error;
+    });
   });
 }
 
@@ -50,7 +54,10 @@ async function makeClusterOfCopy(context: CommandContext, { gather, scheduler, s
   const { copy } = first;
   await gather();
   const nowMs = runtime.clock.wallMs();
-  const lastMs = await timeAfterCommits(context, first, scheduler);
+  // The scheduler of `open()` has given out every timestamp in its directory, so its mark spares the search for the latest commit.
+  const markMs = stores.length === 1 && first.directory.kind === 'embedded' ? scheduler?.timestampMarkMs : undefined;
+  const lastMs =
+    markMs === undefined ? await timeAfterCommits(context, first, scheduler) : Math.max(markMs, Math.floor(nowMs));
   await copy.discard('log');
   await copy.discard('scheduler');
   await beginSuccessor({

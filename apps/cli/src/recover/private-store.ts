@@ -18,6 +18,7 @@ export async function withPrivateStore<T>(
   const node = await openLocalNode({
     runtime,
     dataDirectory,
+    isCopy: true,
     machines: [createCoordinationMachine()],
     storeConfig: { maxKeyBytes: maxRecordKeyBytes },
   });

@@ -34,7 +34,7 @@ export const recover: Command<RecoverArguments> = async (context, { dataDir, max
   }
   const directories = await Promise.all(dataDir.map(identifyDirectory));
   for (const directory of directories) await checkDirectory(directory, yes);
-  return withRemains(context, directories, yes, async (remains) => {
+  return withRemains(context, directories, yes ? 'replacement' : 'allData', async (remains) => {
     await refuseRunningNodes(context, remains);
     if (!options.json) await terminal.write(planText(context, remains));
     const done = yes ? await carryOut(context, remains, changed) : undefined;

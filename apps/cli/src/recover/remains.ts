@@ -22,13 +22,14 @@ export interface Remains {
   gather(): Promise<void>;
 }
 
-/** Examines the directories, and keeps them locked while `work` runs. With `isReplacement` the first copy can take its directory's place. */
+/** Examines the directories, and keeps them locked while `work` runs. For a `replacement` the first copy can take its directory's place. */
 export async function withRemains<T>(
   context: CommandContext,
   directories: readonly DataDirectory[],
-  isReplacement: boolean,
+  purpose: 'replacement' | 'allData' | 'query',
   work: (remains: Remains) => Promise<T>,
 ): Promise<T> {
+  const isReplacement = purpose === 'replacement';
   const examinations: Examination[] = [];
   const unlocks: (() => void)[] = [];
   const first = directories.find(({ kind }) => kind !== 'scheduler');
@@ -36,7 +37,7 @@ export async function withRemains<T>(
     for (const directory of directories) {
       await explaining(directory, async () => {
         const copy = await PrivateCopy.create(directory, context.runtime.clock, isReplacement && directory === first);
-        const examination = new Examination(context, directory, copy);
+        const examination = new Examination(context, directory, copy, purpose !== 'query' || directories.length > 1);
         examinations.push(examination);
         await examination.run();
         if (isReplacement && examination.hasData) unlocks.push(await lockDirectory(copy.originalOf('kv')));

@@ -27,6 +27,7 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { createLocalStore } from '@flotilla/server/local-store';
 import { type Collection, clusterKeyOf, createTransactionClient, versionKeyOf } from '@flotilla/transaction';
 import { openTransactionStore } from '@flotilla/transaction/store';
+import { ClassicLevel } from 'classic-level';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { CommandBench } from '../run-command.ts';
 
@@ -247,6 +248,23 @@ it('does not take a timestamp that a client has made up for the time of the clus
   await flip('scheduler', /\.ldb$/);
   expect(await check('--accept-loss')).toMatchObject({ code: 0 });
   expect((await withOrders((orders) => orders.put('1042', 'shipped'))) > before).toBe(true);
+});
+
+it('answers a query of a closed directory from the values that it needs, and refuses one that fails its checksum', async () => {
+  await withOrders((orders) => orders.put('1042', 'packed'));
+  // The raft log would repair a value that it still has.
+  await withKv((_, batch) => batch.put(dataKey('default', Buffer.from('rold')), Buffer.from(valueFor('old'))));
+  const level = new ClassicLevel<Buffer, Buffer>(inside('kv'), { keyEncoding: 'buffer', valueEncoding: 'buffer' });
+  const [key, value] = (await level.iterator().all()).find(([, each]) => each.includes(valueFor('old')))!;
+  await level.put(key, value.fill(value[20]! ^ 1, 20, 21));
+  await level.close();
+  bench.hasRealTime = true;
+  expect(await bench.run('get', '1042', '--in', 'orders', '--data-dir', directory)).toBe(0);
+  expect(bench.terminal.output).toContain('packed');
+  bench.clear();
+  expect(await bench.run('get', 'old', '--data-dir', directory)).toBe(65);
+  expect(bench.terminal).toMatchObject({ output: '', errors: expect.stringContaining(`${inside('kv')} is damaged`) });
+  expect(await check()).toMatchObject({ code: 65 });
 });
 
 async function withCoordination<T>(work: (backend: CoordinationBackend) => Promise<T>): Promise<T> {

@@ -24,6 +24,8 @@ export interface LocalNodeOptions {
   readonly runtime: Runtime;
   /** Where it keeps its data, for one process at a time; in memory unless given. */
   readonly dataDirectory?: string | undefined;
+  /** The directory is a temporary copy, so no warning advises its repair. */
+  readonly isCopy?: boolean | undefined;
   readonly machines: readonly RegionMachineKind[];
   readonly storeConfig?: Partial<RaftStoreConfig>;
   /** Promises that no other process is served through this node, so that whatever is begun on it dies with this process. */
@@ -72,7 +74,16 @@ export async function openLocalNode(options: LocalNodeOptions): Promise<LocalNod
 }
 
 async function openParts(
-  { catchesUp, dataDirectory, machines, mayMark, runtime, servesOnlyThisProcess, storeConfig = {} }: LocalNodeOptions,
+  {
+    catchesUp,
+    dataDirectory,
+    isCopy,
+    machines,
+    mayMark,
+    runtime,
+    servesOnlyThisProcess,
+    storeConfig = {},
+  }: LocalNodeOptions,
   closing: (() => Promise<void>)[],
   close: () => Promise<void>,
 ): Promise<LocalNode> {
@@ -111,7 +122,7 @@ async function openParts(
   });
   closing.push(() => store.close());
   const { integrity } = storage.kvEngine;
-  if (dataDirectory !== undefined && integrity !== undefined) warnOfDamage(integrity, dataDirectory);
+  if (dataDirectory !== undefined && integrity !== undefined && isCopy !== true) warnOfDamage(integrity, dataDirectory);
   let isClosing: Promise<void> | undefined;
   return {
     store,
