@@ -1,6 +1,6 @@
 // A run of a backfill reads many entries in one snapshot, sorts their rows, and hands them to the leaders a page at a time. Sorted, a page lies
 // in one region and in a narrow range, so that it takes one command and mostly one read.
-import { collectionPrefix, keyOfText, keyText } from '@flotilla/region';
+import { collectionPrefix, compareKeys, keyOfText, keyText } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
 import {
   type Backfill,
@@ -12,6 +12,7 @@ import {
 } from '@flotilla/txn-format';
 import type { Finding } from './backfill.ts';
 import type { ConfinedSnapshot } from './confined-collection.ts';
+import { RowSorter } from './row-sorter.ts';
 
 /** A run whose rows are written, except those of some entries. */
 export interface FilledRun extends Finding {
@@ -25,27 +26,22 @@ export interface RunLimits {
   readonly bytes: number;
 }
 
-/** A row as the `keyText` of its key and value, which takes half the memory of bytes. */
-interface RowText {
-  readonly name: string;
-  readonly value: string;
-}
-
-/** The memory of a `RowText` beside its characters. */
-const bytesPerRow = 128;
-/** Rows are sorted in pieces between the pages of the scan, so that the last sort only merges and holds the thread up briefly. */
-const rowsPerSort = 8_192;
+/** The memory of a left entry beside its key. */
+const bytesPerLeftEntry = 128;
 const maxPage = { rows: 2_048, bytes: 512 * 1024 };
 /** The leader works on one page while another is replicated. */
 const pagesAtOnce = 2;
 
-/** Fills in the rows of the entries behind `from`. Resolves with `undefined` if `goesOn` says no. */
+/**
+ * Fills in the rows of the entries behind `from`. Resolves with `undefined` if `goesOn` says no. That hears how many of the run's entries the work
+ * so far is worth: reading an entry counts as one half, and writing its rows as the other.
+ */
 export async function fillRun(
   snapshot: ConfinedSnapshot,
   rows: IndexRows,
   from: Backfill | undefined,
   limits: RunLimits,
-  goesOn: () => Promise<boolean>,
+  goesOn: (done: number) => Promise<boolean>,
 ): Promise<FilledRun | undefined> {
   const run = new Run(rows);
   let next: Backfill | undefined;
@@ -58,15 +54,16 @@ export async function fillRun(
       break;
     }
     if (next !== undefined) break;
-    if (!(await goesOn())) return undefined;
+    if (!(await goesOn(run.entries / 2))) return undefined;
   }
   let isWhole = true;
-  await runBounded(run.takePages(), pagesAtOnce, async (page) => {
-    if (!isWhole) return;
-    const pairs = page.map(({ name, value }) => ({ key: keyOfText(name), value: keyOfText(value) }));
-    const left = await snapshot.fillRows(pairs);
+  let written = 0;
+  await runBounded(run.pages(), pagesAtOnce, async (page) => {
+    const left = await snapshot.fillRows(page);
     for (const { value } of left) run.leave(rows.entryKeyOf(value));
-    if (!(await goesOn())) isWhole = false;
+    written += page.length;
+    if (!(await goesOn((run.entries * (1 + written / run.rowCount)) / 2))) isWhole = false;
+    return isWhole;
   });
   return isWhole ? { next, traits: run.traits, left: [...run.left].sort().map(keyOfText) } : undefined;
 }
@@ -76,14 +73,22 @@ class Run {
   /** By their `keyText`. */
   readonly left = new Set<string>();
   entries = 0;
-  bytes = 0;
   traits: RowTraits | undefined;
   readonly #rows: IndexRows;
-  readonly #sorted: RowText[][] = [];
-  #unsorted: RowText[] = [];
+  readonly #sorter: RowSorter;
+  #leftBytes = 0;
 
   constructor(rows: IndexRows) {
     this.#rows = rows;
+    this.#sorter = new RowSorter(rows.prefix);
+  }
+
+  get rowCount(): number {
+    return this.#sorter.count;
+  }
+
+  get bytes(): number {
+    return this.#sorter.bytes + this.#leftBytes;
   }
 
   add(pair: StoredPair): void {
@@ -96,17 +101,9 @@ class Run {
     this.entries += 1;
     // A row with a variant may belong at its spare key.
     if (isRefused || (rows.index.unique && own.some(({ variant }) => variant !== ''))) {
-      this.bytes += bytesPerRow + pair.key.length;
+      this.#leftBytes += bytesPerLeftEntry + pair.key.length;
       this.leave(pair.key);
-      return;
-    }
-    for (const { name, value } of own) {
-      this.#unsorted.push({ name, value: keyText(value) });
-      this.bytes += bytesPerRow + name.length + value.length;
-    }
-    if (this.#unsorted.length < rowsPerSort) return;
-    this.#sorted.push(this.#unsorted.sort(byName));
-    this.#unsorted = [];
+    } else for (const row of own) this.#sorter.add(row);
   }
 
   leave(entryKey: Uint8Array): void {
@@ -114,26 +111,22 @@ class Run {
   }
 
   /** Of the entries that share a row of a unique index, all but the first are left. */
-  takePages(): RowText[][] {
-    const pages: RowText[][] = [];
-    let page: RowText[] = [];
+  *pages(): Generator<StoredPair[]> {
+    let page: StoredPair[] = [];
     let bytes = 0;
-    let last: string | undefined;
-    for (const row of ([] as RowText[]).concat(...this.#sorted.splice(0), this.#unsorted.splice(0)).sort(byName)) {
-      if (row.name === last) {
-        this.leave(this.#rows.entryKeyOf(keyOfText(row.value)));
+    let last: Uint8Array | undefined;
+    for (const row of this.#sorter.sorted()) {
+      if (last !== undefined && compareKeys(row.key, last) === 0) {
+        this.leave(this.#rows.entryKeyOf(row.value));
         continue;
       }
-      last = row.name;
-      if (page.length === 0) pages.push(page);
+      last = row.key;
       page.push(row);
-      bytes += row.name.length + row.value.length;
-      if (page.length >= maxPage.rows || bytes >= maxPage.bytes) [page, bytes] = [[], 0];
+      bytes += row.key.length + row.value.length;
+      if (page.length < maxPage.rows && bytes < maxPage.bytes) continue;
+      yield page;
+      [page, bytes] = [[], 0];
     }
-    return pages;
+    if (page.length > 0) yield page;
   }
-}
-
-function byName(left: RowText, right: RowText): number {
-  return left.name < right.name ? -1 : left.name > right.name ? 1 : 0;
 }

@@ -27,7 +27,7 @@ import { arrayWarnings, definitionIn, infoOfDefinition, isSameDefinition, option
 import type { IndexDependencies } from './index-dependencies.ts';
 import { currentIndexOf, rebuildFailureOf } from './index-rebuild.ts';
 import { allowsCurrentRows } from './rebuild-sweep.ts';
-import { SchemaChangeRunner, without } from './schema-change.ts';
+import { type AdvanceOptions, SchemaChangeRunner, without } from './schema-change.ts';
 
 type Shape = CollectionShape<unknown, unknown>;
 type Definition = Omit<StoredIndex, 'id' | 'isReady'>;
@@ -65,10 +65,13 @@ export async function createIndex(
   });
   const { id } = index as StoredIndex;
   report(0);
+  const onProgress = (indexId: string, done: number): void => {
+    if (indexId === id) report(done);
+  };
   const catalog = await work.run((state) => {
-    if (state.change?.backfill?.indexId === id) report(state.change.backfill.entries);
+    if (state.change?.backfill) onProgress(state.change.backfill.indexId, state.change.backfill.entries);
     return isSettled(state, id);
-  });
+  }, onProgress);
   // A rebuild may have taken its place already.
   const built = catalog.indexes.find((one) => one.id === id || (one.replaces === id && one.isReady));
   if (built?.isReady !== true) throw failureOf(catalog, new IndexRows(shape.name, index as StoredIndex));
@@ -218,11 +221,14 @@ class CallersChange {
   }
 
   /** Takes steps, or waits for the runner that does, until `isEnough` says so or no work is left. Resolves with the catalog then. */
-  async run(isEnough: (state: SchemaState) => boolean): Promise<IndexCatalog> {
+  async run(
+    isEnough: (state: SchemaState) => boolean,
+    onProgress?: AdvanceOptions['onProgress'],
+  ): Promise<IndexCatalog> {
     while (true) {
       const state = await this.read();
       if (isEnough(state) || state.change === undefined) return state.catalog;
-      if (await this.runner.advance(state)) continue;
+      if (await this.runner.advance(state, { onProgress })) continue;
       // The next read tells of an abort.
       await this.#deps.runtime.timers.sleep(leasePollMs, this.#signal).catch(() => {});
     }

@@ -53,11 +53,18 @@ export type DueStep =
   | ({ readonly type: 'backfill' } & BackfillTask)
   | { readonly type: 'end' };
 
+/** The options of `SchemaChangeRunner.advance`. */
+export interface AdvanceOptions {
+  readonly takesOver?: boolean;
+  /** Hears, during a long step of a backfill, how many entries the work so far is worth. */
+  readonly onProgress?: ((indexId: string, done: number) => void) | undefined;
+}
+
 /** Each step renews its runner's lease. If a runner that has lost the lease is only slow, some work is done twice. */
 const leaseMs = 2_000;
 
-/** The rows of a run of the backfill that a caller keeps in memory, as `fillRun` counts them. */
-const defaultBytesPerRun = 48 * 1024 * 1024;
+/** The rows of a run of the backfill that a caller keeps in memory, as `fillRun` counts them. The rows of a later run cost more, since they fall between stored ones. */
+const defaultBytesPerRun = 128 * 1024 * 1024;
 /** Each run multiplies the entries that are done by this, so that a small collection shows its progress too. */
 const runGrowth = 16;
 
@@ -143,7 +150,7 @@ export class SchemaChangeRunner {
   }
 
   /** Takes the step that follows a state which was just read. Resolves with false if there is none, or another runner is at work. */
-  async advance(state: SchemaState, { takesOver = false } = {}): Promise<boolean> {
+  async advance(state: SchemaState, { onProgress, takesOver = false }: AdvanceOptions = {}): Promise<boolean> {
     const { catalog, change, changedAt } = state;
     const step = nextStepOf(state);
     if (change === undefined || step === undefined) return false;
@@ -153,7 +160,7 @@ export class SchemaChangeRunner {
     else if (step.type === 'retire') await this.#retire();
     else if (step.type === 'deleteRows') await this.#deleteRows(step.indexId);
     else if (step.type === 'end') await this.#commit(async () => ({}));
-    else await this.#backfill(step);
+    else await this.#backfill(step, onProgress);
     return true;
   }
 
@@ -192,7 +199,7 @@ export class SchemaChangeRunner {
    * Has the leaders write the rows of the next entries, and transactions those that the leaders have left. The cursor moves once all are
    * written, so a run that ends early is done again.
    */
-  async #backfill({ from, index }: BackfillTask): Promise<void> {
+  async #backfill({ from, index }: BackfillTask, onProgress: AdvanceOptions['onProgress']): Promise<void> {
     const rows = new IndexRows(this.#collection.name, index);
     const isCurrent = (state: SchemaState): boolean => {
       const now = nextStepOf(state);
@@ -202,13 +209,14 @@ export class SchemaChangeRunner {
     if (!isCurrent(await snapshot.readState())) return;
     let renewedMs = this.#clock.monotonicMs();
     let goesOn = true;
-    const renew = async (): Promise<boolean> => {
+    const renew = async (done: number): Promise<boolean> => {
       if (!goesOn || this.#clock.monotonicMs() - renewedMs < leaseMs / 4) return goesOn;
       renewedMs = this.#clock.monotonicMs();
       await this.#commit(async (state) => {
         goesOn = isCurrent(state);
         return goesOn ? {} : undefined;
       });
+      if (goesOn) onProgress?.(index.id, (from?.entries ?? 0) + Math.floor(done));
       return goesOn;
     };
     const entries = Math.max(this.#maxStepEntries, (runGrowth - 1) * (from?.entries ?? 0));
