@@ -1,3 +1,5 @@
+import { addAbortListener } from 'node:events';
+import { keyText } from '@flotilla/region';
 import type { StoredEntry } from '../stored-entry.ts';
 import { AcknowledgedPrefix, type LineTicket, type PrefixState } from './acknowledged-prefix.ts';
 import type { InputRecord } from './input-record.ts';
@@ -53,6 +55,8 @@ export class Loader {
   #records: number;
   #skipped: number;
   #end: LoadEnd | undefined;
+  /** Ends the wait for the next record. */
+  #wake: ((reason: 'interrupted') => void) | undefined;
 
   constructor(plan: LoadPlan) {
     this.#plan = plan;
@@ -80,6 +84,7 @@ export class Loader {
 
   /** Runs the load to its end; once only. */
   async run(): Promise<LoadEnd> {
+    using _listening = addAbortListener(this.#plan.interrupt, () => this.#wake?.('interrupted'));
     while (this.#end === undefined) {
       const next = await this.#nextRecord();
       if (next === 'interrupted') this.#stop({ type: 'interrupted' });
@@ -94,13 +99,9 @@ export class Loader {
   #nextRecord(): Promise<IteratorResult<InputRecord> | 'interrupted'> {
     const { records, interrupt } = this.#plan;
     return new Promise((resolve, reject) => {
-      const onAbort = (): void => resolve('interrupted');
-      if (interrupt.aborted) onAbort();
-      interrupt.addEventListener('abort', onAbort, { once: true });
-      records
-        .next()
-        .then(resolve, reject)
-        .finally(() => interrupt.removeEventListener('abort', onAbort));
+      this.#wake = resolve;
+      if (interrupt.aborted) resolve('interrupted');
+      records.next().then(resolve, reject);
     });
   }
 
@@ -111,8 +112,9 @@ export class Loader {
     } else if (parsed.type === 'malformed') {
       this.#reject(ticket, parsed.reason);
     } else {
-      const name = Buffer.from(parsed.key).toString('latin1');
-      await this.#keysInFlight.get(name);
+      const name = keyText(parsed.key);
+      const earlier = this.#keysInFlight.get(name);
+      if (earlier !== undefined) await earlier;
       const bytes = parsed.key.length + parsed.value.length;
       await this.#slots.take(bytes);
       if (this.#plan.interrupt.aborted) this.#stop({ type: 'interrupted' });
