@@ -146,6 +146,7 @@ class Rewrite<Value, Key> {
     for await (const pair of reader.scanPairs({ ...whole, start }, this.#size)) {
       const value = await this.#rewritten(pair);
       if (value !== pair.value) {
+        reader.keepFound?.(pair);
         entries.write(pair.key, value);
         changed += 1;
       }

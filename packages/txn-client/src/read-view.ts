@@ -248,6 +248,11 @@ export class ViewReader<Data> implements ReadView<Data> {
     return this.#reader.memory.found(key);
   }
 
+  /** Keeps an entry of the snapshot that a scan has found and the transaction replaces, so that the commit need not read the entry again. */
+  keepFound(pair: BytePair): void {
+    this.#reader.memory.addFound(pair);
+  }
+
   /** Whether this reader has found entries that `foundEntry` lacks. */
   get hasFoundOthers(): boolean {
     return this.#reader.memory.hasFoundOthers;
