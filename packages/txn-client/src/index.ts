@@ -79,4 +79,4 @@ export {
 } from './transaction-error.ts';
 export type { Beginning } from './transaction-run.ts';
 export { collectVersions, type GarbageCollectionResult, prepareCollection } from './version-collector.ts';
-export { type BufferedWrite, tooManyWrites, WriteBuffer } from './write-buffer.ts';
+export { type BufferedWrite, checkWriteSize, tooManyWrites, WriteBuffer } from './write-buffer.ts';

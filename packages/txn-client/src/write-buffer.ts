@@ -1,6 +1,6 @@
 import { keyText } from '@flotilla/region';
-import { unpooled } from '@flotilla/runtime';
 import type { TransactionConfig } from './config.ts';
+import { KeptBytes } from './kept-bytes.ts';
 import type { ByteRange } from './range-scan.ts';
 import { SortedNames } from './sorted-names.ts';
 import { TransactionError } from './transaction-error.ts';
@@ -27,6 +27,8 @@ export class WriteBuffer {
   /** Made when it is first asked for. */
   #journal: string[] | undefined;
   #bytes = 0;
+  /** Made for the first write beyond the `pooledKeys`. */
+  #kept: KeptBytes | undefined;
 
   constructor(limits: Limits) {
     this.#limits = limits;
@@ -58,15 +60,11 @@ export class WriteBuffer {
    * @throws {TransactionError} with code `invalidArgument` or `transactionTooLarge`; the write is left out then.
    */
   set(key: Uint8Array, value: Uint8Array | undefined, knownName?: string): void {
-    const { maxTransactionBytes, maxTransactionKeys, maxValueBytes } = this.#limits;
-    checkKeySize(key, this.#limits);
-    if (value !== undefined && value.length > maxValueBytes) {
-      throw new TransactionError('invalidArgument', `value: ${value.length} bytes, the limit is ${maxValueBytes}`);
-    }
+    const { maxTransactionBytes, maxTransactionKeys } = this.#limits;
+    checkWriteSize(key, value, this.#limits);
     const name = knownName ?? keyText(key);
     const before = this.#writes.get(name);
-    const write =
-      this.#writes.size < pooledKeys ? { key, value } : { key: unpooled(key), value: value && unpooled(value) };
+    const write = this.#writes.size < pooledKeys ? { key, value } : this.#keep(key, value);
     const bytes = this.#bytes + sizeOf(write) - (before === undefined ? 0 : sizeOf(before));
     if (bytes > maxTransactionBytes || (before === undefined && this.#writes.size >= maxTransactionKeys)) {
       throw tooManyWrites(this.#limits);
@@ -100,6 +98,11 @@ export class WriteBuffer {
       yield this.#writes.get(name) as BufferedWrite;
     }
   }
+
+  #keep(key: Uint8Array, value: Uint8Array | undefined): BufferedWrite {
+    this.#kept ??= new KeptBytes();
+    return { key: this.#kept.keep(key, this.#bytes), value: value && this.#kept.keep(value, this.#bytes) };
+  }
 }
 
 /** The error of a write for which its transaction has no room. */
@@ -107,6 +110,13 @@ export function tooManyWrites({ maxTransactionBytes, maxTransactionKeys }: Limit
   const limits = `${maxTransactionKeys} keys and ${maxTransactionBytes} bytes`;
   const text = `a transaction writes at most ${limits}, with its patched values and the rows of indexes; write in several transactions`;
   return new TransactionError('transactionTooLarge', text);
+}
+
+/** As `checkKeySize`, and for a value above the limit. */
+export function checkWriteSize(key: Uint8Array, value: Uint8Array | undefined, limits: Limits): void {
+  checkKeySize(key, limits);
+  if (value === undefined || value.length <= limits.maxValueBytes) return;
+  throw new TransactionError('invalidArgument', `value: ${value.length} bytes, the limit is ${limits.maxValueBytes}`);
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for an empty key or one above the limit. */

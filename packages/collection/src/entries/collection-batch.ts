@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import {
   type BytePair,
   checkedIterable,
+  checkWriteSize,
   type EntryAccess,
   type Many,
   readInParts,
@@ -36,11 +37,7 @@ export function storedWrites<Value, Key>(
   writes: Many<BatchWrite<unknown, Key>>,
   limits: TransactionConfig,
 ): Promise<StoredWrite[]> {
-  const counted = new WriteBuffer(limits);
-  const count = (one: StoredWrite): StoredWrite => {
-    counted.set(one.key, one.value);
-    return one;
-  };
+  const count = counterWithin(limits);
   const stored: (StoredWrite | Promise<StoredWrite>)[] = [];
   let isLate = false;
   let at: number | undefined;
@@ -59,6 +56,22 @@ export function storedWrites<Value, Key>(
     return Promise.all([...stored.filter(types.isPromise), refusal]) as Promise<never>;
   }
   return isLate ? Promise.all(stored) : Promise.resolve(stored as StoredWrite[]);
+}
+
+/** Checks each write against a transaction's limits. A key counts once, which matters only to a batch that would otherwise be too large. */
+function counterWithin(limits: TransactionConfig): (write: StoredWrite) => StoredWrite {
+  const distinct = new WriteBuffer(limits);
+  const uncounted: StoredWrite[] = [];
+  let [keys, bytes] = [0, 0];
+  return (write) => {
+    checkWriteSize(write.key, write.value, limits);
+    uncounted.push(write);
+    keys += 1;
+    bytes += write.key.length + (write.value?.length ?? 0);
+    if (keys > limits.maxTransactionKeys || bytes > limits.maxTransactionBytes)
+      for (const { key, value } of uncounted.splice(0)) distinct.set(key, value);
+    return write;
+  };
 }
 
 /** Only an asynchronous schema gives a promise. */
