@@ -1,7 +1,9 @@
+import type { kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import { TestCluster } from '@flotilla/test-harness';
-import { clusterKeyOf, type IndexProgress } from '@flotilla/transaction';
+import { clusterKeyOf, deleteEntry, type IndexProgress } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
+import { intercepting } from './faulty-channels.ts';
 import { processOf } from './queue-processes.ts';
 
 const count = 300;
@@ -55,6 +57,23 @@ test('two processes with a slow function change each entry once, and lose no wri
   isOver = true;
   await cluster.run(writing);
   expect(await sumOf(cluster)).toBe(1_001 * count + increments);
+});
+
+test('a rewrite keeps an index, and reads no entry a second time for that', async () => {
+  await using cluster = await TestCluster.start(1);
+  let gets = 0;
+  const through = intercepting('KvBatchRead', (send, _count, request) => {
+    gets += (request as kvrpcpb.BatchReadRequest).gets.length;
+    return send();
+  });
+  const prices = cluster.createTransactionClient('a', { through }).collection<{ n: number }>('prices');
+  await cluster.run(prices.batch(keys.map((key, n) => ({ type: 'put', key, value: { n } }))));
+  await cluster.run(prices.createIndex('n', { on: 'n' }));
+  gets = 0;
+  await cluster.run(prices.rewrite('shift', ({ n }) => (n % 10 === 0 ? deleteEntry : { n: n + count })));
+  expect(gets).toBeLessThan(20);
+  expect(await cluster.run(prices.checkIndex('n'))).toMatchObject({ indexed: 270, faults: [] });
+  expect(await cluster.run(prices.by('n').count({ start: count }))).toBe(270);
 });
 
 test('a piece that is too large for a transaction is made smaller', async () => {
