@@ -38,7 +38,7 @@ export interface IndexFieldInfo extends FieldOptions {
 
 /** How far a build or a check has come. */
 export interface IndexProgress {
-  /** The entries that were read so far. */
+  /** The entries that are done. In a build, one that is read and whose rows are not written yet counts as a half. */
   readonly done: number;
   /** The entries that the collection had at the call. Writers may change their number meanwhile. */
   readonly total: number;

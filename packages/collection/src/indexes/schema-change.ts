@@ -155,12 +155,13 @@ export class SchemaChangeRunner {
     const step = nextStepOf(state);
     if (change === undefined || step === undefined) return false;
     const hasRunOut = this.#watch.look(String(changedAt), leaseMs) || this.#collection.hasDeadRunner(changedAt);
-    if (!takesOver && !hasRunOut && change.runner !== 0 && change.runner !== this.#id) return false;
+    const hasOtherRunner = change.runner !== 0 && change.runner !== this.#id;
+    if (hasOtherRunner && !takesOver && !hasRunOut) return false;
     if (step.type === 'enforce') await this.#enforce(catalog.generation);
     else if (step.type === 'retire') await this.#retire();
     else if (step.type === 'deleteRows') await this.#deleteRows(step.indexId);
     else if (step.type === 'end') await this.#commit(async () => ({}));
-    else await this.#backfill(step, onProgress);
+    else await this.#backfill(step, hasOtherRunner ? state : undefined, onProgress);
     return true;
   }
 
@@ -197,12 +198,19 @@ export class SchemaChangeRunner {
 
   /**
    * Has the leaders write the rows of the next entries, and transactions those that the leaders have left. The cursor moves once all are
-   * written, so a run that ends early is done again.
+   * written, so a run that ends early is done again. A runner that has taken over in the state `lapsed` gives way if the former one
+   * turns out to be only slow, since that one's run is further on, and would be lost.
    */
-  async #backfill({ from, index }: BackfillTask, onProgress: AdvanceOptions['onProgress']): Promise<void> {
+  async #backfill(
+    { from, index }: BackfillTask,
+    lapsed: SchemaState | undefined,
+    onProgress: AdvanceOptions['onProgress'],
+  ): Promise<void> {
     const rows = new IndexRows(this.#collection.name, index);
     const isCurrent = (state: SchemaState): boolean => {
       const now = nextStepOf(state);
+      if (lapsed && state.change?.runner === lapsed.change?.runner && state.changedAt !== lapsed.changedAt)
+        return false;
       return now?.type === 'backfill' && now.index.id === index.id && now.from?.entries === from?.entries;
     };
     const snapshot = await this.#collection.openSnapshot();

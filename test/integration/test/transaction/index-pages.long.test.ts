@@ -108,6 +108,32 @@ test('a build reads no row, and writes none in a transaction, also when an answe
   expect(cluster.shortcuts.sums['unreadRows']).toBeGreaterThan(1_200);
 });
 
+test('a long run tells of its progress, and is not lost to a runner that takes over while it is slow', async () => {
+  await using cluster = await TestCluster.start(1);
+  await cluster.run(cluster.createTransactionClient('writer').collection('users').batch(puts(9_500)));
+  const { timers } = cluster.clock;
+  const startMs = cluster.world.nowMs;
+  const builder = (name: string, delayOf: (count: number, nowMs: number) => number) => {
+    const sent = { rows: 0 };
+    const through = intercepting('KvFillRows', async (send, count, request) => {
+      sent.rows += (request as kvrpcpb.FillRowsRequest).keys.length;
+      await timers.sleep(Math.max(0, delayOf(count, cluster.world.nowMs - startMs)));
+      return send();
+    });
+    return { sent, users: cluster.createTransactionClient(name, { through }).collection('users') };
+  };
+  // The first run has one page, and the second one five. Two of those outlast the lease.
+  const slow = builder('slow', (count, nowMs) => (count === 1 ? 0 : nowMs < 2_700 ? 2_700 - nowMs : 900));
+  const quick = builder('quick', () => 900);
+  const heard: number[] = [];
+  const building = slow.users.createIndex('team', { on: 'team', onProgress: ({ done }) => heard.push(done) });
+  const joining = timers.sleep(200).then(() => quick.users.createIndex('team', { on: 'team' }));
+  await cluster.run(Promise.all([building, joining]));
+  expect(quick.sent.rows).toBeLessThanOrEqual(3 * 2_048);
+  expect(heard.filter((done) => done > 1_022 && done < 9_500)).not.toEqual([]);
+  expect(await cluster.run(quick.users.checkIndex('team'))).toMatchObject({ indexed: 9_500, faults: [] });
+});
+
 test.each([
   { place: 'one run', other: 'k1' },
   { place: 'two runs', other: 'k9' },
