@@ -157,6 +157,10 @@ export class ClassicLevelEngine implements Engine, EveryMember {
     return this.#engine().get(key);
   }
 
+  async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return this.#engine().getMany(keys);
+  }
+
   async scan(options: ScanOptions): Promise<KeyValue[]> {
     return this.#engine().scan(options);
   }

@@ -105,6 +105,8 @@ export interface Engine extends EngineReader {
   readonly isReading?: boolean | undefined;
   /** Reads that the value cache has answered. Absent where there is no such cache. */
   readonly valueCacheHits?: number | undefined;
+  /** As `get` for each key, in one round trip to another thread. Each value is of some moment of the call. */
+  getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
   batch(): WriteBatch;
   /**
    * Applies a batch atomically; batches apply in the order of the calls on one engine object. An empty batch with `sync` still waits for earlier

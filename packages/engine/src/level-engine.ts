@@ -108,6 +108,16 @@ export class LevelEngine extends ViewEngine {
     return pending === undefined ? this.#reader.get(key) : pending.value && Buffer.from(pending.value);
   }
 
+  override async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    for (const key of keys) checkKey(key);
+    this.#checkOpen();
+    const pending = keys.map((key) => this.#pending.get(key));
+    const copies = pending.map((operation) => operation?.value && copyToBuffer(operation.value));
+    const stored = await this.#reader.getMany(keys.filter((_, at) => pending[at] === undefined));
+    let next = 0;
+    return copies.map((copy, at) => (pending[at] === undefined ? stored[next++] : copy));
+  }
+
   override async write(batch: WriteBatch, options: WriteOptions): Promise<void> {
     const consumed = OperationBatch.consume(batch);
     this.#checkOpen();

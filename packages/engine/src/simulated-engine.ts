@@ -195,6 +195,10 @@ export class SimulatedEngine extends LevelEngine {
     return this.integrity.guard.key(key, await super.get(key));
   }
 
+  override async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return (await super.getMany(keys)).map((value, at) => this.integrity.guard.key(keys[at] as Uint8Array, value));
+  }
+
   override scan(options: ScanOptions): Promise<KeyValue[]> {
     return this.integrity.guard.scan(options, super.scan(options));
   }

@@ -34,6 +34,10 @@ export class TreeReader<Entry> implements EngineReader {
     return this.getSync(key);
   }
 
+  async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return keys.map((key) => this.getSync(key));
+  }
+
   async scan(options: ScanOptions): Promise<KeyValue[]> {
     const { limit = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = options;
     const pairs: KeyValue[] = [];

@@ -42,6 +42,10 @@ export abstract class ViewEngine<Source extends Pick<Level, 'location' | 'approx
   protected abstract openView(ranges: readonly KeyRange[]): LevelView;
   protected abstract closeView(view: LevelView): void;
 
+  getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return Promise.all(keys.map((key) => this.get(key)));
+  }
+
   scan(options: ScanOptions): Promise<KeyValue[]> {
     return this.#scan(options);
   }

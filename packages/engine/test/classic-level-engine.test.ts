@@ -159,6 +159,19 @@ test('a sync covers un-synced writes that have moved to an older log', async () 
   expect(await engine.scan({ start: bytes('k') })).toHaveLength(40);
 });
 
+test('reads many keys with the writes that are not in LevelDB yet', async () => {
+  const engine = await opened({ path: await directory() });
+  for (const key of ['a', 'b', 'c']) await put(engine, key, 'old');
+  const batch = engine.batch();
+  batch.delete(bytes('a'));
+  batch.put(bytes('b'), bytes('new'));
+  const { promise: due, resolve } = Promise.withResolvers<void>();
+  const writing = engine.write(batch, { sync: false, due });
+  expect((await engine.getMany(['a', 'b', 'c'].map(bytes))).map(String)).toEqual(['undefined', 'new', 'old']);
+  resolve();
+  await writing;
+});
+
 test('measures what a range takes up once it is in tables', async () => {
   const path = await directory();
   const engine = await opened({ path, writeBufferBytes: 64 * 1024 });

@@ -120,6 +120,12 @@ export function describeEngine(underTest: EngineUnderTest): void {
         expect(keysOf(await engine.scan({ start: new Uint8Array(0) }))).toEqual(['a', 'ab', 'b']);
       }));
 
+    test('reads many keys at once, in the order in which they are named', () =>
+      withEngine(async (engine) => {
+        await put(engine, ['a', ''], ['b', '2'], ['e', '5']);
+        expect((await engine.getMany(['e', 'd', 'b', 'a'].map(text))).map(hex)).toEqual(['35', undefined, '32', '']);
+      }));
+
     test('applies the operations of a batch in the order they were added', () =>
       withEngine(async (engine) => {
         const batch = engine.batch();

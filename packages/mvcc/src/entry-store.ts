@@ -69,7 +69,7 @@ export class EntryStore {
   }
 
   clear(request: kvrpcpb.ClearEntriesRequest): Promise<kvrpcpb.ClearEntriesResponse> {
-    const parts = { steps: this.#steps, reads: this.#reads, writer: this.#writer, schemas: this.#schemas };
+    const parts = { steps: this.#steps, reads: this.#reads, schemas: this.#schemas };
     return clearPage(request, parts);
   }
 

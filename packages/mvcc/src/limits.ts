@@ -89,7 +89,9 @@ export const defaultTransactionLimits = {
   writesPerGroup: 256,
   /** The entries that one request of a `clear` visits, and that share a raft command. */
   clearedPerRequest: 1_024,
-  /** The records that a leader reads to learn how many stored rows lie among those that a build brings. At least 1. */
+  /** The fewest keys whose heads `PageHeads` reads together. At least 1. */
+  keysPerHeadRead: 32,
+  /** The records that `PageHeads` reads to learn how many stored keys lie among those of a page. At least 1. */
   probedRows: 64,
   /** The records of a dropped index that one request removes. */
   removedPerRequest: 2_048,

@@ -12,25 +12,27 @@ import {
 } from '@flotilla/region';
 import {
   type Condition,
-  clearingRule,
   currentWriterFlag,
-  type Decision,
   decodeCondition,
   holdsKey,
   IndexRows,
   indexedEntry,
   matcherOf,
+  type Row,
   RowWorkError,
-  type Rule,
   valueMatcherOf,
 } from '@flotilla/txn-format';
-import { type EntryWrite, removalOf } from './entries/entry-step.ts';
-import type { EntryWriter } from './entries/entry-writer.ts';
+import { type Page, type PageEntry, removeEntries, rowBytesPerPage } from './entries/page-step.ts';
+import { bytesOfRemoval } from './entries/step-rows.ts';
 import type { SchemaVersions } from './indexes/schema-versions.ts';
 import { maxKeyErrors } from './key-error.ts';
+import type { PageHeads } from './memory/page-heads.ts';
+import { versionInHead } from './records/head-record.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
+import { distinctKeys } from './request-scope.ts';
 import type { SnapshotReads } from './snapshot-reads.ts';
-import { resumeKeyOf } from './steps/scan.ts';
+import { resumeKeyOf, type Selection, scanRegion } from './steps/scan.ts';
+import { type Scanner, scanHere } from './view-scan.ts';
 
 type Request = kvrpcpb.ClearEntriesRequest;
 type Response = kvrpcpb.ClearEntriesResponse;
@@ -39,7 +41,6 @@ type Response = kvrpcpb.ClearEntriesResponse;
 export interface ClearParts {
   readonly steps: RegionSteps;
   readonly reads: SnapshotReads;
-  readonly writer: EntryWriter;
   readonly schemas: SchemaVersions;
 }
 
@@ -50,12 +51,12 @@ const copiesOfKey = 5;
 
 const { create } = kvrpcpb.ClearEntriesResponse;
 const noKey = new Uint8Array(0);
-const leftToTransaction: Decision = { answer: { needsTransaction: true } };
 
 /** Answers a `KvClearEntries`. */
 export async function clearPage(request: Request, parts: ClearParts): Promise<Response> {
-  const { endKey, indexGeneration: schemaVersion, named, startKey, startTs, version } = request;
-  const entered = parts.steps.enter(request, { ranges: [request] }, 'write');
+  const { endKey, indexGeneration: schemaVersion, named, startKey, version } = request;
+  const { reads, steps } = parts;
+  const entered = steps.enter(request, { ranges: [request] }, 'write');
   if (entered.type === 'refused') return create({ regionError: entered.error });
   let condition: Condition | undefined;
   try {
@@ -69,27 +70,56 @@ export async function clearPage(request: Request, parts: ClearParts): Promise<Re
   if (regionError !== undefined) return create({ regionError });
   // Only a step finds what an earlier copy has deleted, while the region still held the rows.
   const leavesAll = indexes === undefined && request.isRepeated !== true;
+  using heads = steps.readHeads(contextOf(request));
   if (named !== undefined) {
     const keys = named.keys.filter((key) => holdsKey(entered.value, key) && compareKeys(key, startKey) >= 0);
     if (leavesAll) return create({ left: keys.map((key) => kvrpcpb.KvPair.create({ key })) });
-    const rule = namedRule(request, indexes ?? [], condition, parts.steps);
-    const writes = keys.map((key) => removalOf(key, rule(key), schemaVersion, startTs));
-    return removeAll(request, writes, noKey, parts);
+    const entries = distinctKeys(keys).map((key) => entryOf(key));
+    await heads.lookUp(entries);
+    const judge = namedJudge(request, indexes ?? [], condition, steps);
+    return await removeAll(steps, { request, heads, indexes, judge }, entries, noKey);
   }
-  const limit = parts.steps.limits.clearedPerRequest;
+  const limit = steps.limits.clearedPerRequest;
   const keysOnly = condition === undefined && !leavesAll;
   const scan = { context: request.context, startKey, endKey, version, limit, keysOnly, mayStop: true };
-  const scanned = await parts.reads.scan(kvrpcpb.ScanRequest.create(scan));
-  const errors = scanned.pairs.filter(({ error }) => error !== undefined).flatMap(({ error }) => error ?? []);
+  const entries: PageEntry[] = [];
+  const scanner: Scanner = (one) => {
+    const selection = selectionOf(condition, leavesAll ? undefined : heads, entries);
+    return scanHere(one, (snapshot, asked, help) => scanRegion(snapshot, asked, { ...help, selection }));
+  };
+  const scanned = await reads.scanBy(kvrpcpb.ScanRequest.create(scan), scanner);
+  const errors = scanned.pairs.flatMap(({ error }) => error ?? []);
   if (scanned.regionError !== undefined || errors.length > 0)
     return create({ regionError: scanned.regionError, errors: errors.slice(0, maxKeyErrors) });
-  const matches = condition && matcherOf(condition);
-  const found = matches === undefined ? scanned.pairs : scanned.pairs.filter(({ value }) => matches(value));
   const resumeKey = resumeKeyOf(scanned, limit);
-  if (leavesAll) return create({ left: found, resumeKey });
-  const rule = clearingRule(version);
-  const writes = found.map(({ key }) => removalOf(key, rule, schemaVersion, startTs));
-  return removeAll(request, writes, resumeKey, parts);
+  if (leavesAll) return create({ left: scanned.pairs, resumeKey });
+  const judge: Page['judge'] = (_, put) => (put.at <= version ? 'delete' : 'keep');
+  return await removeAll(steps, { request, heads, indexes, judge }, entries, resumeKey);
+}
+
+function entryOf(key: Uint8Array): PageEntry {
+  return { key, name: keyText(key), known: undefined };
+}
+
+/** Has a scan take the entries that meet the condition, and makes them the page's `entries`, whose heads it has passed. */
+function selectionOf(condition: Condition | undefined, heads: PageHeads | undefined, entries: PageEntry[]): Selection {
+  const matches = condition && matcherOf(condition);
+  let head: Uint8Array | undefined;
+  entries.length = 0;
+  return {
+    needsValues: matches !== undefined,
+    notePassed(found) {
+      head = found.head;
+    },
+    takes(key, value) {
+      if (matches?.(value) === false) return false;
+      if (heads === undefined) return true;
+      const entry = entryOf(key);
+      entries.push(entry);
+      if (head !== undefined) heads.add(entry.name, head);
+      return true;
+    },
+  };
 }
 
 interface OwnIndexes {
@@ -117,12 +147,12 @@ async function ownIndexes(
 }
 
 /** A row may have outlasted its entry's expiry, and so name a later entry with other fields. An entry that has changed may still be in the range. */
-function namedRule(
+function namedJudge(
   { indexGeneration = 0n, named, version }: Request,
   indexes: readonly IndexRows[],
   condition: Condition | undefined,
   steps: RegionSteps,
-): (key: Uint8Array) => Rule {
+): Page['judge'] {
   const { rowsEnd, rowsStart } = named as kvrpcpb.IndexedKeys;
   const index = indexes.find(({ prefix }) => compareKeys(rowsStart.subarray(0, prefix.length), prefix) === 0);
   // The ranges of release 0.8 reach the rows of null fields, whose entries that release does not take for indexed.
@@ -131,22 +161,21 @@ function namedRule(
   const matches = condition && valueMatcherOf(condition);
   const isWithin = ({ key }: { readonly key: Uint8Array }) =>
     compareKeys(key, rowsStart) >= 0 && compareKeys(key, rowsEnd) < 0;
-  return (key) => (read) => {
-    const stored = read();
-    if (stored === undefined) return {};
-    if (rows === undefined || stored.commit > version || steps.hasExpired(stored.value)) return leftToTransaction;
-    const entry = indexedEntry({ key, value: stored.value });
-    if (matches?.(entry.value) === false) return {};
-    return rows.rowsOf(entry).some(isWithin) ? { write: 'delete' } : leftToTransaction;
+  return (records, put) => {
+    const value = records.valueOf(put.write);
+    if (rows === undefined || put.at > version || steps.hasExpired(value)) return 'transaction';
+    const entry = indexedEntry({ key: records.key, value });
+    if (matches?.(entry.value) === false) return 'keep';
+    return rows.rowsOf(entry).some(isWithin) ? 'delete' : 'transaction';
   };
 }
 
-/** Takes as many steps as the rows need, while there is time. `resumeKey` holds once all writes are decided. */
+/** Takes as many steps as the rows need, while there is time. `resumeKey` holds once all entries are decided. */
 async function removeAll(
-  request: Request,
-  writes: readonly EntryWrite[],
+  steps: RegionSteps,
+  page: Page,
+  entries: readonly PageEntry[],
   resumeKey: Uint8Array,
-  { steps, writer }: ClearParts,
 ): Promise<Response> {
   const { clock } = steps.runtime;
   const untilMs = clock.monotonicMs() + steps.limits.scanMs;
@@ -154,26 +183,44 @@ async function removeAll(
   const left: kvrpcpb.KvPair[] = [];
   let count = 0;
   let done = 0;
-  const stop = () => create({ count, errors, left, resumeKey: (writes[done - 1] as EntryWrite).key });
-  while (done < writes.length) {
+  const stop = () => create({ count, errors, left, resumeKey: (entries[done - 1] as PageEntry).key });
+  while (done < entries.length) {
     if (done > 0 && (errors.length > 0 || clock.monotonicMs() >= untilMs)) return stop();
-    const responses = await writer.removePage(request, nextStep(writes, done));
-    for (const { commitTs, error, needsTransaction, regionError } of responses) {
-      // The entries before a refusal are done. The next request meets it again.
-      if (regionError !== undefined) return done > 0 ? stop() : create({ regionError });
-      if (commitTs > 0n) count += 1;
-      else if (needsTransaction === true) left.push(kvrpcpb.KvPair.create({ key: (writes[done] as EntryWrite).key }));
-      else if (error !== undefined && errors.length < maxKeyErrors) errors.push(error);
-      done += 1;
-    }
+    const outcome = await removeEntries(steps, page, await nextStep(steps, page, entries, done));
+    count += outcome.count;
+    done += outcome.done;
+    for (const key of outcome.left) left.push(kvrpcpb.KvPair.create({ key }));
+    errors.push(...outcome.errors.slice(0, maxKeyErrors));
+    // The entries before a refusal are done. The next request meets it again.
+    if (outcome.refusal !== undefined) return done > 0 ? stop() : create({ regionError: outcome.refusal });
   }
   if (count > 0) steps.hits.clearedPages += 1;
   return create({ count, errors, left, resumeKey });
 }
 
-function nextStep(writes: readonly EntryWrite[], from: number): readonly EntryWrite[] {
+/** Chooses the entries of a step, works out their rows, and reads the heads of those. */
+async function nextStep(steps: RegionSteps, page: Page, entries: readonly PageEntry[], from: number) {
+  const rowsToRead: Row[] = [];
   let to = from;
-  for (let bytes = 0; to < writes.length && bytes < maxStepBytes; to += 1)
-    bytes += replacedBytes + copiesOfKey * (writes[to] as EntryWrite).key.length;
-  return writes.slice(from, to);
+  for (let bytes = 0, rowBytes = 0; to < entries.length && bytes < maxStepBytes; to += 1) {
+    const entry = entries[to] as PageEntry;
+    entry.known ??= rowsInHead(page, entry);
+    bytes += replacedBytes + copiesOfKey * entry.key.length;
+    if (entry.known === undefined) continue;
+    rowBytes += bytesOfRemoval(entry.known.valueBytes, entry.known.rows);
+    if (to > from && rowBytes > rowBytesPerPage(steps)) break;
+    for (const rows of entry.known.rows) for (const row of rows) rowsToRead.push(row);
+  }
+  await page.heads.lookUp(rowsToRead);
+  return entries.slice(from, to);
+}
+
+/** The step itself reads a long value, and works its rows out. */
+function rowsInHead({ heads, indexes }: Page, { key, name }: PageEntry): PageEntry['known'] {
+  const head = indexes?.length ? heads.get(name) : undefined;
+  const version = head && versionInHead(head);
+  const value = version?.write.value;
+  if (indexes === undefined || version === undefined || value === undefined) return undefined;
+  const entry = indexedEntry({ key, value });
+  return { commit: version.at, valueBytes: value.length, rows: indexes.map((rows) => rows.rowsOf(entry)) };
 }

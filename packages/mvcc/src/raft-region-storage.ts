@@ -51,6 +51,7 @@ export function createRaftRegionStorage(
       term,
       version,
       get,
+      getMany: outcome.view.getMany,
       confirmAtOnce,
       appliedIndex,
       announceApplied,

@@ -11,6 +11,7 @@ import { LockWaiters } from './lock-waiters.ts';
 import type { CommitQuestion } from './memory/commit-searches.ts';
 import { LeaderCaches } from './memory/leader-caches.ts';
 import { MaxReadTimestamp } from './memory/max-read-timestamp.ts';
+import type { PageHeads } from './memory/page-heads.ts';
 import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './memory/region-knowledge.ts';
 import type { EntryEvent, RecordChanges } from './records/record-changes.ts';
 import { checkRegion, type NamedKeys } from './region-check.ts';
@@ -36,6 +37,8 @@ export interface Change<Response> {
   readonly keys: readonly Uint8Array[];
   /** A further latch, for a record of the region itself. No request has that key, and it need not lie in the region. */
   readonly recordLatch?: Uint8Array;
+  /** Heads that were read for the step, which then does not read them one by one. */
+  readonly heads?: PageHeads | undefined;
   /** Whether the step serves a group of requests, each of which has entered the region by itself. */
   readonly isGroup?: boolean;
   /** Runs once the region has let the request in, before anything else. */
@@ -163,8 +166,14 @@ export class RegionSteps {
     return entered;
   }
 
-  scopeOf(view: RegionView, held?: HeldKeys): RequestScope {
-    return new RequestScope(view, this.knowledge.safePoint(view), this.knowledge.memory(view), this.#shared, held);
+  scopeOf(view: RegionView, held?: HeldKeys, heads?: PageHeads): RequestScope {
+    const { knowledge } = this;
+    return new RequestScope(view, knowledge.safePoint(view), knowledge.memory(view), this.#shared, held, heads);
+  }
+
+  /** Opens a page of heads for `Change.heads`. It stays empty if the region refuses. */
+  readHeads(context: kvrpcpb.Context): PageHeads {
+    return this.caches.openHeads(context.regionId, () => this.storage.view(context));
   }
 
   /** Refuses a view whose safe point is unknown: a collected version would look like one that was never written. */
@@ -217,7 +226,7 @@ export class RegionSteps {
       while (true) {
         if (needsSafePoint) view = this.withSafePoint(view);
         if (view.type === 'refused') return refuse(view.error);
-        scope = this.scopeOf(view.value, held);
+        scope = this.scopeOf(view.value, held, change.heads?.isCurrent ? change.heads : undefined);
         response = decide(scope, view.value);
         if (scope.awaited !== undefined) {
           const error = await scope.awaited(context);

@@ -26,6 +26,7 @@ export interface RegionView extends RecordReader {
    * split. `undefined` if the logs do not tell within `maxBytes`.
    */
   readonly keysWrittenSince?: LeaderView['keysWrittenSince'];
+  readonly getMany?: LeaderView['getMany'];
   readonly meter?: LeaderView['meter'];
   readonly announceApplied?: LeaderView['announceApplied'];
   /** The same data for longer, as far as `range` goes; `undefined` when too many snapshots are open. No quorum is asked. */

@@ -7,6 +7,7 @@ import type { HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
 import type { KnownKeys } from './memory/known-keys.ts';
+import { noHead, type PageHeads } from './memory/page-heads.ts';
 import type { LeaderMemory } from './memory/region-knowledge.ts';
 import { type Histories, KeyRecords } from './records/key-records.ts';
 import type { KnownKey } from './records/key-state.ts';
@@ -73,10 +74,19 @@ export class RequestScope implements Histories {
   readonly #memory: ScopeMemory;
   readonly #shared: SharedState;
   readonly #held: HeldKeys | undefined;
+  readonly #heads: PageHeads | undefined;
   #kept: Map<string, KeyRecords> | undefined;
 
-  constructor(view: RegionView, safePoint: bigint, memory: ScopeMemory, shared: SharedState, held?: HeldKeys) {
+  constructor(
+    view: RegionView,
+    safePoint: bigint,
+    memory: ScopeMemory,
+    shared: SharedState,
+    held?: HeldKeys,
+    heads?: PageHeads,
+  ) {
     this.#held = held;
+    this.#heads = heads;
     this.#memory = memory;
     this.#view = view;
     this.#shared = shared;
@@ -101,7 +111,12 @@ export class RequestScope implements Histories {
 
   /** A key's records as they were before the step, even if they are kept. */
   storedRecords(key: Uint8Array, name: string): KeyRecords {
-    return this.#recordsOf(key, name, this.#stateOf(name));
+    const head = this.#heads?.get(name);
+    if (head === undefined || !this.#held?.holds(name)) return this.#recordsOf(key, name, this.#stateOf(name));
+    this.#shared.hits.pageHeads += 1;
+    // Every key that has a lock has a head.
+    if (head === noHead) return this.#recordsOf(key, name, noRecords);
+    return this.#recordsOf(key, name, undefined, head);
   }
 
   /** Has `records` give these from now on, so that later decisions of the step see the key's newest commit. */
@@ -113,11 +128,6 @@ export class RequestScope implements Histories {
   /** Whether the records of the key with this `keyText` are kept. */
   keeps(name: string): boolean {
     return this.#kept?.has(name) === true;
-  }
-
-  /** As `records`, for a latched key that the caller has found to have no head. */
-  newRecords(key: Uint8Array): KeyRecords {
-    return this.#recordsOf(key, this.#nameOf(key), noRecords);
   }
 
   holdsKey(key: Uint8Array): boolean {
@@ -185,9 +195,9 @@ export class RequestScope implements Histories {
     this.#shared.searches.forget(this.#keyId(clusterKey), start);
   }
 
-  #recordsOf(key: Uint8Array, name: string, known: KnownKey | undefined): KeyRecords {
+  #recordsOf(key: Uint8Array, name: string, known: KnownKey | undefined, head?: Uint8Array): KeyRecords {
     assert(this.holdsKey(key), 'a request reads and changes only keys of its region');
-    return new KeyRecords(key, name, this.#view, this, known);
+    return new KeyRecords(key, name, this.#view, this, known, head);
   }
 
   #nameOf(key: Uint8Array): string {

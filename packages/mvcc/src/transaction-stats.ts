@@ -46,8 +46,8 @@ export function createShortcutHits() {
     knownWrites: 0,
     /** Keys whose lock `LockedKeys` saved looking for. */
     lockedKeys: 0,
-    /** Rows of a build that were written without a read of their own. */
-    unreadRows: 0,
+    /** Keys whose head came from `PageHeads`. */
+    pageHeads: 0,
     /** Questions about a long history that `CommitSearches` answered. */
     commitSearches: 0,
     /** Jumps over `TombstoneRuns`. */

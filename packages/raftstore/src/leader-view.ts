@@ -18,6 +18,8 @@ export interface LeaderView {
   readonly region: metapb.Region;
   readonly term: number;
   get(family: StoredFamily, key: Uint8Array): Uint8Array | undefined;
+  /** As `get` for each key, beside the thread. The values may be later than the view, and even of another leader. */
+  readonly getMany?: ((family: StoredFamily, keys: readonly Uint8Array[]) => ReturnType<Engine['getMany']>) | undefined;
   /** Counts a read and returns true if the view needs no confirmation, because the region has no other replica. */
   readonly confirmAtOnce?: (() => boolean) | undefined;
   /** Everything up to this entry of the log is applied. */
@@ -63,7 +65,7 @@ export interface ViewedStore {
 /** The calls of a view that need more than the peer. */
 export type ViewCalls = Pick<
   LeaderView,
-  'announceApplied' | 'confirmAtOnce' | 'keysWrittenSince' | 'openSnapshot' | 'readLog'
+  'announceApplied' | 'confirmAtOnce' | 'getMany' | 'keysWrittenSince' | 'openSnapshot' | 'readLog'
 >;
 
 /** Looks at a region through its leader, if that is `peer` and the header fits. */
@@ -71,7 +73,7 @@ export function viewAsLeader(
   peer: ViewedPeer,
   header: raft_cmdpb.RaftRequestHeader,
   { kvEngine, regions, storeId }: ViewedStore,
-  { announceApplied, confirmAtOnce, keysWrittenSince, openSnapshot, readLog }: ViewCalls,
+  { announceApplied, confirmAtOnce, getMany, keysWrittenSince, openSnapshot, readLog }: ViewCalls,
 ): LeaderViewOutcome {
   const { appliedIndex, leader, leadership, meta, region, term } = peer;
   const isLeader = peer.isLeader && isInitialized(region);
@@ -91,6 +93,7 @@ export function viewAsLeader(
       region,
       term,
       get,
+      getMany,
       confirmAtOnce,
       appliedIndex,
       announceApplied,

@@ -1,5 +1,5 @@
 import { type Actor, type Mailbox, type SendOutcome, startActor } from '@flotilla/actor';
-import { DamageError } from '@flotilla/engine';
+import { DamageError, dataKey } from '@flotilla/engine';
 import type { errorpb, flotillapb, raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
 import { raft_cmdpb as cmd } from '@flotilla/protocol';
 import type { Logger } from '@flotilla/runtime';
@@ -194,6 +194,7 @@ export class RunningStore implements RaftStore {
     const { raftWorker } = this.#wiring;
     const calls: ViewCalls = {
       confirmAtOnce: () => this.#soleReads.admits(peer),
+      getMany: (family, keys) => this.#options.kvEngine.getMany(keys.map((key) => dataKey(family, key))),
       keysWrittenSince: this.#keysWrittenSince,
       readLog: (since, maxBytes) => readLog(raftWorker.peers, peer, since, maxBytes),
       openSnapshot: (startKey, endKey) => peer.context.regionSnapshots.open(peer.region, peer.flow, startKey, endKey),

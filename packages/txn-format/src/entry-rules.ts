@@ -62,14 +62,6 @@ export const expiryRule: Rule = (read, nowMs) => {
   return { write: stored !== undefined && hasExpired(stored, nowMs) ? 'expire' : undefined };
 };
 
-/** Deletes an entry unless it was written after a timestamp, so that a late copy of the request harms nothing. */
-export function clearingRule(upTo: bigint): Rule {
-  return (read) => {
-    const stored = read();
-    return { write: stored !== undefined && stored.commit <= upTo ? 'delete' : undefined };
-  };
-}
-
 function increment(
   live: StoredEntry | undefined,
   { bounds, increment: by }: kvrpcpb.WriteEntryRequest,

@@ -14,7 +14,6 @@ export {
   timestampOf,
 } from '@flotilla/protocol';
 export {
-  clearingRule,
   type Decision,
   expiryRule,
   incremented,

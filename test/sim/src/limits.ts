@@ -81,6 +81,7 @@ const transaction: {
   readsPerConfirmation: { off: 0, tiny: [1, 2], isRare: true },
   writesPerGroup: { tiny: [1, 2], loadsDisk: true },
   clearedPerRequest: { tiny: [1, 3], loadsDisk: true },
+  keysPerHeadRead: { tiny: [1, 2] },
   probedRows: { tiny: [1, 2] },
   removedPerRequest: { tiny: [1, 3], loadsDisk: true },
   rowBytesPerStep: { off: 0, tiny: [3_000, 8_000], isRare: true },

@@ -33,24 +33,13 @@ export interface EntryWrite {
   readonly op?: kvrpcpb.EntryOp;
   /** The schema version whose rows the leader is to write with the entry. */
   readonly schemaVersion?: bigint | undefined;
-  /** For a removal: the start timestamp of its records. A removal that finds such a record is answered with that commit. */
-  readonly removedBy?: bigint | undefined;
   /** As `Writer.overrules`. */
   readonly overrules?: boolean | undefined;
 }
 
 /** A write whose rule only removes the entry, and which may therefore be applied twice. */
-export function removalOf(key: Uint8Array, rule: Rule, schemaVersion?: bigint, removedBy?: bigint): EntryWrite {
-  return {
-    key,
-    name: keyText(key),
-    start: 0n,
-    calledAt: removedBy ?? 0n,
-    isRepeated: false,
-    rule,
-    schemaVersion,
-    removedBy,
-  };
+export function removalOf(key: Uint8Array, rule: Rule): EntryWrite {
+  return { key, name: keyText(key), start: 0n, calledAt: 0n, isRepeated: false, rule };
 }
 
 /** What the leader knows when it decides a step. */
@@ -77,7 +66,8 @@ const tooManyValues = errorpb.Error.create({
   message: 'the conditions of many writes have failed on large values',
   serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'large answers' }),
 });
-const commitAhead = errorpb.Error.create({
+/** The refusal of a write for which even a fetched timestamp is too early. */
+export const commitAhead: errorpb.Error = errorpb.Error.create({
   message: 'the key has a commit that is later than the timestamp of this write',
   serverIsBusy: errorpb.ServerIsBusy.create({ reason: 'commit ahead' }),
 });
@@ -120,8 +110,6 @@ export class EntryStep {
     if (known !== undefined) return known;
     if (records.lock !== undefined) return create({ error: lockedError(write.key, records.lock) });
     const read = () => (earlier === undefined ? storedIn(records) : earlier.entry);
-    const fate = write.removedBy ? records.fateOf(write.removedBy) : undefined;
-    if (fate?.type === 'committed') return create({ commitTs: fate.commit });
     // The rows of an index expire by themselves. Any other write to an indexed collection has to keep them.
     const regionError =
       write.rule === expiryRule ? undefined : this.#scope.indexRefusal(write.name, write.schemaVersion ?? 0n);
@@ -143,11 +131,11 @@ export class EntryStep {
     }
     const aside = this.#facts.setAside?.(write, [records, ...rows.map((row) => row.records)]);
     if (aside !== undefined) return aside;
-    const commit = this.#commitOf(write, fetchedTs, records, rows);
+    const commit = commitOfWrite(this.#facts, write.calledAt, fetchedTs, records, rows);
     // A later step fetches a later timestamp. Where even that is too early for a commit of another step, the caller pauses and the store does not spin.
     if (commit === undefined)
       return fetchedTs === undefined || earlier !== undefined ? undefined : create({ regionError: commitAhead });
-    const start = write.start || write.removedBy || (fetchedTs as bigint);
+    const start = write.start || (fetchedTs as bigint);
     records.commitEntry(changes, start, commit, effect);
     for (const { records: row, value } of rows) {
       row.commitAtOnce(changes, { kind: value === undefined ? 'delete' : 'put', start, value }, commit);
@@ -170,18 +158,6 @@ export class EntryStep {
     if (!schemaVersion || effect === undefined || effect === 'expire') return noRows;
     if (fetchedTs !== undefined && !this.#facts.mayCompute(fetchedTs)) return 'transaction';
     return this.#facts.rows().plan(records, read()?.value, effect === 'delete' ? undefined : effect);
-  }
-
-  /** The commit timestamp of a write; `undefined` if one of its keys has a commit that late already. */
-  #commitOf(write: EntryWrite, fetchedTs: bigint | undefined, records: KeyRecords, rows: readonly RowWrite[]) {
-    const { isAlone, maxReadTs } = this.#facts;
-    let newestCommit = records.newest.commit;
-    for (const row of rows) newestCommit = laterOf(newestCommit, row.records.newest.commit);
-    if (fetchedTs === undefined)
-      return commitTimestampOf({ givenOut: write.calledAt, readUpTo: maxReadTs, newestCommit });
-    const givenOut = laterOf(laterOf(fetchedTs, write.calledAt), isAlone ? newestCommit : 0n);
-    // Readers of the entry have waited since before the timestamp was fetched. The rows were not latched then, and may have been read later.
-    return commitTimestampOf({ givenOut, readUpTo: rows.length > 0 ? maxReadTs : fetchedTs, newestCommit });
   }
 
   /** The answer to a write that was decided before. */
@@ -208,6 +184,22 @@ export class EntryStep {
     const stored = storedIn(records);
     if (stored === undefined || expiryOf(stored.value) === undefined) records.deleteMark(this.#scope.changes);
   }
+}
+
+/** The commit timestamp of a write; `undefined` if one of its keys has a commit that late already. */
+export function commitOfWrite(
+  { isAlone, maxReadTs }: LeaderFacts,
+  calledAt: bigint,
+  fetchedTs: bigint | undefined,
+  records: KeyRecords,
+  rows: readonly RowWrite[],
+): bigint | undefined {
+  let newestCommit = records.newest.commit;
+  for (const row of rows) newestCommit = laterOf(newestCommit, row.records.newest.commit);
+  if (fetchedTs === undefined) return commitTimestampOf({ givenOut: calledAt, readUpTo: maxReadTs, newestCommit });
+  const givenOut = laterOf(laterOf(fetchedTs, calledAt), isAlone ? newestCommit : 0n);
+  // Readers of the entry have waited since before the timestamp was fetched. The rows were not latched then, and may have been read later.
+  return commitTimestampOf({ givenOut, readUpTo: rows.length > 0 ? maxReadTs : fetchedTs, newestCommit });
 }
 
 /** The latest committed state of an entry, whatever lock it has. */

@@ -1,6 +1,6 @@
 import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { assert, noteWait } from '@flotilla/runtime';
+import { noteWait } from '@flotilla/runtime';
 import { expiryRule, laterOf, leaderTimestamp, ruleOf } from '@flotilla/txn-format';
 import { GroupCommit, type GroupedWrite, maxGroupBytes } from '../group-commit.ts';
 import { retryableError, takenError } from '../key-error.ts';
@@ -9,7 +9,6 @@ import type { KeyRecords } from '../records/key-records.ts';
 import { callerHasGone, contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
-import type { Writer } from '../reservations/key-reservations.ts';
 import { EntryStep, type EntryWrite, removalOf } from './entry-step.ts';
 import { StepRows } from './step-rows.ts';
 import { fetchTimestamps, leaderFactsOf, noTimestamps } from './step-timestamps.ts';
@@ -34,8 +33,6 @@ interface Batch {
   readonly context: kvrpcpb.Context;
   readonly addsData: boolean;
   readonly writes: readonly EntryWrite[];
-  /** For the removals of one call. */
-  readonly isPage?: boolean;
   overrules?: boolean | undefined;
 }
 
@@ -148,21 +145,6 @@ export class EntryWriter {
     write.resolve(this.#steps.reservations.retryBriefly(response, write.context, again));
   }
 
-  /**
-   * Decides the first removals of a page in one step, at least one. A reservation keeps them out together, or they overrule it together. The
-   * answers end before a removal that needs a later step, and with one that the region refuses.
-   */
-  async removePage(writer: Writer, writes: readonly EntryWrite[]): Promise<readonly Response[]> {
-    const { overrules } = writer;
-    const page = { context: contextOf(writer), addsData: false, writes, isPage: true, overrules };
-    // Entries with rows share a version, as those of a transaction do.
-    const { regionError, responses } = await this.#step(page, writes[0]?.schemaVersion ? 'one' : 'each');
-    if (regionError !== undefined) return [create({ regionError })];
-    assert(responses.length > 0, "a step decides its page's first removal");
-    for (const response of responses) if (Error.isError(response)) throw response;
-    return responses as Response[];
-  }
-
   /** Commits the expiry of entries, except locked and reserved ones. Returns the region's refusal, if any. */
   async expire(context: kvrpcpb.Context, keys: readonly Uint8Array[]): Promise<errorpb.Error | undefined> {
     return (await this.expireEach(context, keys)).at(-1)?.regionError;
@@ -244,8 +226,8 @@ export class EntryWriter {
     }
   }
 
-  /** Latches the keys, fetches a timestamp for each write, one for all or none, and decides. */
-  async #step(batch: Batch, fetches: 'each' | 'one' | 'none') {
+  /** Latches the keys, fetches a timestamp for each write or none, and decides. */
+  async #step(batch: Batch, fetches: 'each' | 'none') {
     const { addsData, writes } = batch;
     let timestamps: readonly bigint[] = [];
     let responses: (Response | Error | undefined)[] = [];
@@ -255,7 +237,7 @@ export class EntryWriter {
       if (fetches === 'none') return undefined;
       // Readers wait from now on, since one that comes later may have a later timestamp than those that are fetched here.
       held.visibleFrom = 1n;
-      return fetchTimestamps(this.#steps, fetches === 'each' ? writes.length : 1).then((fetched) => {
+      return fetchTimestamps(this.#steps, writes.length).then((fetched) => {
         timestamps = fetched ?? [];
         return fetched === undefined ? noTimestamps : undefined;
       });
@@ -274,7 +256,7 @@ export class EntryWriter {
 
   /** `undefined` stands for a write that needs a timestamp of the scheduler, or a later step. */
   #decide(
-    { context, isPage, writes }: Batch,
+    { context, writes }: Batch,
     timestamps: readonly bigint[],
     held: HeldKeys,
     scope: RequestScope,
@@ -283,8 +265,8 @@ export class EntryWriter {
     const { reservations, hits, knowledge, limits } = this.#steps;
     const memory = knowledge.memory(view);
     const mayBeAppliedUpTo = knowledge.mayBeAppliedUpTo(view);
-    const setAside = reservations.hasAny(view.regionId) && !isPage ? this.#setAside.bind(this, context) : undefined;
-    const planner = () => new StepRows(scope, held, (isPage ? 2 : 1) * limits.rowBytesPerStep, view.meter);
+    const setAside = reservations.hasAny(view.regionId) ? this.#setAside.bind(this, context) : undefined;
+    const planner = () => new StepRows(scope, held, limits.rowBytesPerStep, view.meter);
     const facts = Object.assign(leaderFactsOf(this.#steps, view, planner), { mayBeAppliedUpTo, hits, setAside });
     const step = new EntryStep(scope, facts);
     const decide = (write: EntryWrite, at: number) => {
@@ -292,22 +274,14 @@ export class EntryWriter {
       if (timestamps.length === 0 && !facts.mayCompute(write.calledAt)) return undefined;
       const before = scope.changes.list.length;
       try {
-        return step.decide(write, timestamps[at] ?? timestamps[0]);
+        return step.decide(write, timestamps[at]);
       } catch (error) {
         // A damaged key fails its own write, and not its neighbours'.
         if (scope.changes.list.length > before || !Error.isError(error)) throw error;
         return error;
       }
     };
-    if (!isPage) return writes.map(decide);
-    const responses: (Response | Error)[] = [];
-    for (const write of writes) {
-      const response = decide(write, responses.length);
-      if (response === undefined) break;
-      responses.push(response);
-      if (Error.isError(response) || response.regionError !== undefined) break;
-    }
-    return responses;
+    return writes.map(decide);
   }
 
   /** An expiry does not wait for the reservation, since reads would wait with it. */

@@ -53,17 +53,26 @@ export class StepRows {
     this.#meter = meter;
   }
 
-  /** Plans the change of an entry from one stored value to another, and latches the rows. `undefined` stands for an absent entry. */
-  plan({ key, name }: KeyRecords, before: Uint8Array | undefined, after: Uint8Array | undefined): RowPlan {
+  /**
+   * Plans the change of an entry from one stored value to another, and latches the rows. `undefined` stands for an absent entry. A caller who
+   * has the rows of `before` in each index passes them.
+   */
+  plan(
+    { key, name }: KeyRecords,
+    before: Uint8Array | undefined,
+    after: Uint8Array | undefined,
+    formerRows?: readonly (readonly Row[])[],
+  ): RowPlan {
     const indexes = this.#scope.indexesOf(name);
     if (indexes === undefined || this.#maxBytes === 0) return 'transaction';
     const tooMuch = this.#bytes === 0 ? 'transaction' : 'later';
     if (!this.#spend(indexes.length * ((before?.length ?? 0) + (after?.length ?? 0)))) return tooMuch;
-    const former = before && indexedEntry({ key, value: before });
+    const former = before && !formerRows ? indexedEntry({ key, value: before }) : undefined;
     const next = after && indexedEntry({ key, value: after });
     const writes: RowWrite[] = [];
-    for (const rows of indexes) {
-      const change = { before: rows.rowsOf(former), after: rows.rowsOf(next) };
+    for (let at = 0; at < indexes.length; at += 1) {
+      const rows = indexes[at] as IndexRows;
+      const change = { before: formerRows?.[at] ?? rows.rowsOf(former), after: rows.rowsOf(next) };
       if (!this.#spend(bytesOf(change.before) + bytesOf(change.after))) return tooMuch;
       if (rows.flawOf(change.after) !== undefined) return 'transaction';
       if (next !== undefined && rows.arrayFieldsOf(next).length > 0) return 'transaction';
@@ -100,6 +109,11 @@ export class StepRows {
     this.#bytes += bytes;
     return this.#bytes <= this.#maxBytes;
   }
+}
+
+/** What `StepRows` counts for the deletion of an entry with these rows in each index. */
+export function bytesOfRemoval(valueBytes: number, rows: readonly (readonly Row[])[]): number {
+  return rows.reduce((sum, some) => sum + valueBytes + bytesOf(some) + some.length * replacedBytes, 0);
 }
 
 function bytesOf(rows: readonly Row[]): number {

@@ -1,9 +1,10 @@
 import type { Clock } from '@flotilla/runtime';
 import type { TransactionLimits } from '../limits.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
-import type { RegionView, WriteOutcome } from '../region-storage.ts';
+import type { RegionOutcome, RegionView, WriteOutcome } from '../region-storage.ts';
 import { CommitSearches } from './commit-searches.ts';
 import { KnownKeys } from './known-keys.ts';
+import { PageHeads } from './page-heads.ts';
 import type { RegionKnowledge } from './region-knowledge.ts';
 
 /** A write that is about to be proposed. */
@@ -20,11 +21,31 @@ export class LeaderCaches {
   readonly known: KnownKeys;
   readonly searches: CommitSearches;
   readonly #knowledge: RegionKnowledge;
+  readonly #limits: TransactionLimits;
+  /** The open pages, with the ids of their regions. */
+  readonly #pages = new Map<PageHeads, number>();
 
   constructor(knowledge: RegionKnowledge, limits: TransactionLimits, clock: Clock) {
     this.known = new KnownKeys(limits, clock);
     this.searches = new CommitSearches(limits);
     this.#knowledge = knowledge;
+    this.#limits = limits;
+  }
+
+  /** Opens a page in a region, of which `look` gives views. */
+  openHeads(regionId: number, look: () => RegionOutcome<RegionView>): PageHeads {
+    const first = look();
+    const memory = first.type === 'done' ? this.#knowledge.memory(first.value) : undefined;
+    const heads = new PageHeads({
+      limits: this.#limits,
+      view: () => {
+        const now = look();
+        return now.type === 'done' && this.#knowledge.memory(now.value) === memory ? now.value : undefined;
+      },
+      onClosed: () => this.#pages.delete(heads),
+    });
+    this.#pages.set(heads, regionId);
+    return heads;
   }
 
   /**
@@ -46,6 +67,7 @@ export class LeaderCaches {
       const noteEnd = (): undefined => {
         if (error === undefined || settled !== undefined)
           this.#knowledge.noteGarbage(view, changes, error === undefined);
+        for (const [heads, regionId] of this.#pages) if (regionId === view.regionId) heads.noteWritten(names);
         if (addsData) memory.tombstones.cut(names);
         if (entries.length > 0) memory.recent.settle(entries, error === undefined);
       };

@@ -60,10 +60,17 @@ export class KeyRecords {
   /** The newest commits by their starts, as far as `fateOf` has read them, and the commit that it would read next. */
   #walk: { readonly commits: Map<bigint, bigint>; count: number; next: bigint } | undefined;
 
-  /** `known` saves reading the lock, the head, and mostly the newest write record. */
-  constructor(key: Uint8Array, name: string, reader: RecordReader, histories: Histories, known: KnownKey | undefined) {
+  /** `known` saves reading the lock, the head, and mostly the newest write record. `head` saves reading the head. */
+  constructor(
+    key: Uint8Array,
+    name: string,
+    reader: RecordReader,
+    histories: Histories,
+    known: KnownKey | undefined,
+    head?: Uint8Array,
+  ) {
     this.name = name;
-    this.#versions = new KeyVersions(key, reader, histories, known);
+    this.#versions = new KeyVersions(key, reader, histories, known, head);
     this.#lock = known === undefined ? 'unread' : known.lock && decodeLock(known.lock);
     this.key = key;
     this.isEntry = isEntryKey(key);

@@ -37,12 +37,13 @@ export class KeyVersions {
   /** The write record of the newest commit, if that had to be read from the database. */
   loadedRecord: Uint8Array | undefined;
 
-  constructor(key: Uint8Array, reader: RecordReader, locations: VersionLocations, known?: KnownKey) {
+  constructor(key: Uint8Array, reader: RecordReader, locations: VersionLocations, known?: KnownKey, head?: Uint8Array) {
     this.#key = key;
     this.#reader = reader;
     this.#locations = locations;
     this.#known = known;
     if (known !== undefined) this.#begin(known, known.form);
+    else if (head !== undefined) this.#readHead(head);
   }
 
   get clusterKey(): Uint8Array {
@@ -174,8 +175,8 @@ export class KeyVersions {
     return this.#form !== 'pointer' || this.#locations.hasHistoryFamily;
   }
 
-  #readHead(): Newest {
-    const head = decodeHead(this.#reader.get('write', this.clusterKey));
+  #readHead(bytes = this.#reader.get('write', this.clusterKey)): Newest {
+    const head = decodeHead(bytes);
     this.#newestRecord = this.loadedRecord = head.write;
     this.#begin(head, head.form);
     return head;

@@ -24,6 +24,8 @@ export interface WalkedKey {
   readonly picked: Version | undefined;
   /** The key's newest commit; `undefined` where the walk has skipped that record. */
   readonly newestCommit?: bigint | undefined;
+  /** The key's head as it is stored; `undefined` where the walk has skipped that record. */
+  readonly head?: Uint8Array | undefined;
 }
 
 /** The range of a walk, and the version to pick of each key. */
@@ -76,6 +78,7 @@ interface OpenKey {
   lock: Lock | undefined;
   picked: Version | undefined;
   newestCommit: bigint | undefined;
+  head: Uint8Array | undefined;
   records: number;
   /** `far`: its version has to be sought. */
   state: 'open' | 'far' | 'whole';
@@ -170,6 +173,7 @@ export class KeyWalk {
         lock: undefined,
         picked: undefined,
         newestCommit: undefined,
+        head: undefined,
         records: 0,
         state: 'open',
       };
@@ -200,6 +204,7 @@ export class KeyWalk {
     const own = versionInHead(bytes);
     const { commit, form } = own === undefined ? decodeHead(bytes) : ({ commit: own.at, form: 'full' } as const);
     open.newestCommit = commit;
+    open.head = bytes;
     if (form === 'pointer') return;
     this.#passed = open.clusterKey;
     open.picked = undefined;

@@ -44,7 +44,7 @@ async function collect(cluster: TestCluster, name: string, plan = {}) {
 test.each([1, 2, 3, 4, 5, 6])(
   'a build beside writers and splits gives the rows of a map, from seed %i',
   async (seed) => {
-    const transactionLimits = seed % 2 === 0 ? { probedRows: 1, firstPageRecords: 2 } : {};
+    const transactionLimits = seed % 2 === 0 ? { keysPerHeadRead: 1, probedRows: 1, firstPageRecords: 2 } : {};
     await using cluster = await TestCluster.start(1, { seed, transactionLimits });
     const random = createSeededRandom(seed);
     const users = cluster.createTransactionClient('writer').collection<User>('users');
@@ -105,7 +105,7 @@ test('a build reads no row, and writes none in a transaction, also when an answe
   await cluster.run(users.createIndex('email', { on: 'email', unique: true }));
   expect(await cluster.run(users.checkIndex('email'))).toMatchObject({ indexed: 1_500, faults: [] });
   expect(mutations).toBeLessThan(10);
-  expect(cluster.shortcuts.sums['unreadRows']).toBeGreaterThan(1_200);
+  expect(cluster.shortcuts.sums['pageHeads']).toBeGreaterThan(1_200);
 });
 
 test('a long run tells of its progress, and is not lost to a runner that takes over while it is slow', async () => {

@@ -152,13 +152,13 @@ export const indexMutants: readonly Mutant[] = [
     id: 'build-overwrites-writer',
     description: 'a leader takes every row of a build for new, also one that a writer has removed since the snapshot',
     profile: 'scenes',
-    edits: [{ module: 'mvcc/indexes/row-fill', find: 'isNew[at] === 1', replace: 'true' }],
+    edits: [{ module: 'mvcc/indexes/row-fill', find: 'if (hasNoRecord(records))', replace: 'if (true)' }],
   },
   {
     id: 'lost-page-uncounted',
     description: 'the repetition of a page of a clear does not count what its first copy has deleted',
     profile: 'scenes',
-    edits: [{ module: 'mvcc/entries/entry-step', find: 'records.fateOf(write.removedBy)', replace: 'undefined' }],
+    edits: [{ module: 'mvcc/entries/page-step', find: 'records.fateOf(startTs)', replace: '({})' }],
   },
   {
     id: 'rows-removed-under-snapshot',

@@ -65,6 +65,12 @@ export const shortcutMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'page-head-outlives-write',
+    description: 'a step takes a head that was read for its page before another write to the key',
+    profile: 'scenes',
+    edits: [{ module: 'mvcc/memory/leader-caches', find: 'heads.noteWritten(names);', replace: ';' }],
+  },
+  {
     id: 'saved-dead-range-not-cut',
     description: 'a key that gets a value stays in the tombstone runs that the next leader takes over',
     profile: 'collections',

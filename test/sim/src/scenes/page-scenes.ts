@@ -2,7 +2,7 @@
 import { dataRange } from '@flotilla/engine';
 import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
 import { indexRowsPrefix, prefixEnd } from '@flotilla/region';
-import { assert } from '@flotilla/runtime';
+import { assert, type Random } from '@flotilla/runtime';
 import type { TestCluster, TestNode } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
 import { withAttempts } from '../attempts.ts';
@@ -17,7 +17,15 @@ const rowsPrefix = indexRowsPrefix('users');
 export const indexFromBuildToRemoval: Scene = {
   description:
     'an index is built beside a writer, cleared with a lost answer, dropped and removed, with splits and crashes',
-  options: { transactionLimits: { clearedPerRequest: 5, probedRows: 2, removedPerRequest: 7 } },
+  options: {
+    transactionLimits: {
+      clearedPerRequest: 5,
+      keysPerHeadRead: 1,
+      probedRows: 2,
+      removedPerRequest: 7,
+      rowBytesPerStep: 2_500,
+    },
+  },
   async play({ cluster, random }) {
     await cluster.grow(3);
     const database = cluster.createTransactionClient('the owner');
@@ -60,6 +68,7 @@ export const indexFromBuildToRemoval: Scene = {
       if (team === 0) await splitRows();
     }
     assert(!losesAnswer || keysIn(0).length === 0, 'the clear has lost an answer');
+    await clearBesideWriter(cluster, random);
 
     await cluster.sleep(lifetimeMs + 2_000);
     const snapshot = await cluster.run(database.snapshot());
@@ -83,6 +92,36 @@ export const indexFromBuildToRemoval: Scene = {
       requireEqual(`a count of the rows of ${name}`, (await cluster.run(kvEngine.scan(rows))).length, 0);
   },
 };
+
+/** With each page of the clear comes a put to its last entry, which may be applied between the leader's read and its second step. */
+async function clearBesideWriter(cluster: TestCluster, random: Random): Promise<void> {
+  const notes = cluster.createTransactionClient('the writer').collection<{ readonly n: number }>('notes');
+  const keys = Array.from({ length: 60 }, (_, at) => `n${10 + at}`);
+  await cluster.run(
+    notes.batch(
+      keys.map((key) => ({ type: 'put', key, value: { n: 0 } })),
+      patience,
+    ),
+  );
+  await cluster.run(notes.createIndex('n', { on: 'n', ...patience }), 120_000);
+  const puts = new Map<string, Promise<unknown>>();
+  const through = withAttempts((inner) => async (storeId, method, request, ...rest) => {
+    const key = method.path === kvClearEntries.path ? keys[5 * puts.size + 4] : undefined;
+    if (key !== undefined) {
+      const pause = cluster.clock.timers.sleep(random.integer(0, 10));
+      puts.set(
+        key,
+        pause.then(() => notes.put(key, { n: 1 }, patience)),
+      );
+    }
+    return inner.attempt(storeId, method, request, ...rest);
+  });
+  const clearing = cluster.createTransactionClient('the clearer', { through }).collection('notes');
+  await cluster.run(clearing.clear({ prefix: 'n' }, patience), 120_000);
+  await cluster.run(Promise.all(puts.values()));
+  requireEqual('a scan after the clear', await cluster.run(keysOf(notes.scan())), [...puts.keys()]);
+  requireEqual('the check of the notes', (await cluster.run(notes.checkIndex('n', patience))).faults, []);
+}
 
 async function crashLeaderOfRows(cluster: TestCluster): Promise<void> {
   const node =
