@@ -67,7 +67,10 @@ test('a silent store is named, with the regions that go on without it', () => {
   });
 });
 
-const heardAs = (liveness: string, id: number): StoreCondition => ({ ...up(id, {}, { liveness }), answer: undefined });
+const heardAs = (liveness: string, id: number, silentMs = 30_000): StoreCondition => ({
+  ...up(id, {}, { liveness, silentMs }),
+  answer: undefined,
+});
 
 test('regions without a majority come before everything else', () => {
   const stores = [up(1), heardAs('disconnected', 2), heardAs('silent', 3)];
@@ -103,6 +106,7 @@ test('no store is given up while the scheduler hears it, or cannot be asked', ()
   const heard = judge([up(1), heardAs('up', 2), heardAs('disconnected', 3)], [regionOn(1, 2, 3)]);
   expect(heard.headline).toMatch(/^1 region cannot be read or written from here/);
   expect(heard.findings.flatMap(({ command }) => command ?? [])).toEqual(['flotilla store remove 3']);
+  expect(JSON.stringify(judge([up(1), up(2), heardAs('silent', 3, 900)], []))).not.toContain('store remove');
   const unasked = judge([up(1), up(2), heardAs('down', 3)], [], { silentScheduler: { address: 'host:7400' } });
   expect(JSON.stringify(unasked)).not.toContain('store remove');
 });

@@ -83,7 +83,13 @@ export class StoreWatch {
       const former = before.get(id);
       const isMissed = listed !== undefined && info.liveness !== 'up' && info.silentMs > 0;
       const ownMs = former?.isSilent === false ? atMs : former?.heardAtMs;
-      return { id, info, told, isSilent: true, heardAtMs: isMissed ? atMs - info.silentMs : ownMs };
+      return {
+        id,
+        info,
+        told,
+        isSilent: true,
+        heardAtMs: isMissed ? Math.min(atMs - info.silentMs, ownMs ?? atMs) : ownMs,
+      };
     });
     this.#snapshot = { atMs, stores, hasSchedulerAnswered: listed !== undefined };
     return this.#snapshot;

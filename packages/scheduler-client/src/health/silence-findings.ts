@@ -4,17 +4,20 @@ import { adviceWithoutMajority, describeLostMajority } from '../remote/lost-majo
 import type { ClusterCondition, StoreCondition } from './cluster-health.ts';
 import { counted, type Finding } from './finding.ts';
 
+/** A new leader of the scheduler calls every store silent. It has had a heartbeat of each healthy one after this time. */
+const firstHeartbeatMs = 20_000;
+
 /** The finding of an observer who reaches no majority of the scheduler's members, or neither the scheduler nor a majority of the stores. */
 export function cutOffFinding({ isSeenByNode, silentScheduler, stores }: ClusterCondition): Finding | undefined {
   if (silentScheduler === undefined) return undefined;
-  const { address, lostMajority } = silentScheduler;
+  const { lostMajority } = silentScheduler;
   const silent = stores.filter(isSilent).map(({ store }) => store.address);
   if (lostMajority === undefined && (silent.length === 0 || 2 * silent.length < stores.length)) return undefined;
   const { what, todo } =
     lostMajority === undefined
       ? {
-          what: `The scheduler at ${address} and ${silent.length} of ${counted(stores.length, 'store')} do not answer`,
-          todo: adviceWithoutMajority([...new Set([...address.split(','), ...silent])]),
+          what: `The scheduler and ${silent.length} of ${counted(stores.length, 'store')} do not answer`,
+          todo: adviceWithoutMajority(silent),
         }
       : describeLostMajority(lostMajority);
   const finding = { kind: 'schedulerSilent', severity: 'trouble' } as const;
@@ -85,5 +88,6 @@ function isSilent({ answer }: StoreCondition): boolean {
 }
 
 function isMissedByScheduler({ info }: StoreCondition, { silentScheduler }: ClusterCondition): boolean {
-  return silentScheduler === undefined && info?.liveness !== 'up';
+  if (silentScheduler !== undefined) return false;
+  return info?.liveness === 'silent' ? info.silentMs > firstHeartbeatMs : info?.liveness !== 'up';
 }

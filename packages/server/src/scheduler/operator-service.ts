@@ -84,12 +84,12 @@ async function changeStoreState(
 }
 
 function storeInfo(
-  { store, stats, liveness, silentMs }: StoreView,
+  { store, stats, liveness, silentMs, startedMs }: StoreView,
   view: ClusterView,
   control: SchedulingControl,
   load: LoadSummary | undefined,
 ): flotillapb.StoreInfo {
-  const info = { store, stats, liveness, silentMs: Math.round(silentMs ?? 0) };
+  const info = { store, stats, liveness, silentMs: Math.round(silentMs ?? startedMs) };
   const placement = view.stores.get(store.id);
   if (placement === undefined) return flotillapb.StoreInfo.create(info);
   const { labels, ...attributes } = control.attributesOf(store.id);
