@@ -1,6 +1,7 @@
 import './console.css';
 import './coordination.css';
 import './decision.css';
+import './cluster.css';
 import './entry-table.css';
 import './states.css';
 import './top.css';

@@ -1,12 +1,12 @@
 import type { Glance, Traffic } from '../src/api/glance.ts';
 import type { Queues } from '../src/api/queues.ts';
 import { ArchiveCard } from './archive-card.tsx';
-import { ConnectionNotice } from './connection-notice.tsx';
 import { HealthCard } from './health-card.tsx';
 import { useLive } from './live.ts';
 import { delay, rate } from './quantity.ts';
 import { StoreTable } from './store-table.tsx';
 import { TimeChart } from './time-chart.tsx';
+import { View } from './view.tsx';
 
 interface Topics {
   readonly glance: Glance;
@@ -17,19 +17,22 @@ interface Topics {
 /** Whether the cluster is well, what its stores do, and how it went in the last hour. */
 export function GlancePage() {
   const live = useLive<Topics>(['glance', 'traffic', 'failedJobs']);
-  const { failedJobs, glance, traffic } = live.values;
+  const [reading, queues, { traffic }] = [live.of('glance'), live.of('failedJobs'), live.values];
   return (
-    <>
-      <ConnectionNotice live={live} />
-      {glance === undefined ? (
-        <p class="soft">Asking the cluster …</p>
-      ) : (
-        <HealthCard glance={glance} queues={failedJobs} />
+    <View reading={reading} what="the cluster's health">
+      {(glance) => (
+        <>
+          <HealthCard
+            glance={glance}
+            isOld={reading.state === 'stale'}
+            queues={queues.state === 'fresh' ? queues.value : undefined}
+          />
+          {glance.archive !== undefined && <ArchiveCard archive={glance.archive} />}
+          {traffic !== undefined && <TrafficCharts traffic={traffic} />}
+          {glance.stores.length > 0 && <StoreTable stores={glance.stores} isOld={reading.state === 'stale'} />}
+        </>
       )}
-      {glance?.archive !== undefined && <ArchiveCard archive={glance.archive} />}
-      {traffic !== undefined && <TrafficCharts traffic={traffic} />}
-      {glance !== undefined && glance.stores.length > 0 && <StoreTable stores={glance.stores} />}
-    </>
+    </View>
   );
 }
 
@@ -71,6 +74,10 @@ function TrafficCharts({ traffic }: { readonly traffic: Traffic }) {
           />
         </div>
       )}
+      <p class="soft">
+        A write is a key that a program puts or deletes. A read is a get, or a page of a scan or a query. The latencies
+        are those within the stores.
+      </p>
     </section>
   );
 }

@@ -6,11 +6,22 @@ import { linkToQueue } from './queue-place.ts';
 
 const maxNamedQueues = 5;
 
+interface HealthCardProps {
+  readonly glance: Glance;
+  /** Whether a newer answer is overdue. */
+  readonly isOld: boolean;
+  readonly queues?: Queues | undefined;
+}
+
 /** Whether the cluster is well in one line; what is wrong, and what to do. */
-export function HealthCard({ glance, queues }: { readonly glance: Glance; readonly queues?: Queues | undefined }) {
+export function HealthCard({ glance, isOld, queues }: HealthCardProps) {
   const { isWell, headline, findings } = glance.health;
+  // Old trouble is still worth reading, but old reassurance is not.
+  if (isOld && isWell) return <UnknownHealth />;
   const living = glance.stores.filter(({ state }) => state === 'up' || state === 'leaving').length;
-  const worst = isWell ? 'well' : (findings[0]?.severity ?? 'warning');
+  const [first] = findings;
+  const isFirstInHeadline = first !== undefined && headline.startsWith(first.what);
+  const worst = !isFirstInHeadline ? 'well' : first.severity === 'trouble' ? 'trouble' : 'warning';
   return (
     <section class={`health ${worst}`} aria-label="Health">
       <p class="headline" role="status">
@@ -25,7 +36,7 @@ export function HealthCard({ glance, queues }: { readonly glance: Glance; readon
             {living === glance.stores.length
               ? counted(living, 'store')
               : `${living} of ${counted(glance.stores.length, 'store')}`}{' '}
-            up, {counted(glance.regionCount, 'region')}
+            {living === glance.stores.length ? 'up' : 'within reach'}, {counted(glance.regionCount, 'region')}
           </>
         )}
         , cluster {glance.clusterId}
@@ -36,12 +47,24 @@ export function HealthCard({ glance, queues }: { readonly glance: Glance; readon
       {findings.length > 0 && (
         <ul class="findings">
           {findings.map((finding, position) => (
-            <FindingItem key={finding.what} finding={finding} isHeadline={position === 0 && !isWell} />
+            <FindingItem key={finding.what} finding={finding} isHeadline={position === 0 && isFirstInHeadline} />
           ))}
         </ul>
       )}
       {glance.version !== undefined && <UpgradeNote version={glance.version} />}
       {queues !== undefined && <FailedJobsNote queues={queues} />}
+    </section>
+  );
+}
+
+function UnknownHealth() {
+  return (
+    <section class="health unknown" aria-label="Health">
+      <p class="headline" role="status">
+        <span class="light" aria-hidden="true" />
+        The state of the cluster is not known
+      </p>
+      <p class="soft">This node has no news. The console of another node may tell more.</p>
     </section>
   );
 }

@@ -1,9 +1,12 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Heat, HeatRow } from '../src/api/regions.ts';
+import { go } from './address.ts';
 import { useDarkness } from './darkness.ts';
+import { labelledRows, presentRateOf } from './heat-labels.ts';
 import { clock, counted, rate, zone } from './quantity.ts';
+import { type RegionView, useRegionView } from './region-view.ts';
 
-type Kind = 'writes' | 'reads';
+type Kind = RegionView['measure'];
 
 /** Colours from cold to hot, as red, green and blue. */
 const ramps = {
@@ -30,7 +33,8 @@ interface Place {
 
 /** How busy each part of the key space was: time goes to the right, keys go down. */
 export function HeatChart({ heat }: { readonly heat: Heat }) {
-  const [kind, setKind] = useState<Kind>('writes');
+  const { view, setView, linkToRegion } = useRegionView();
+  const kind = view.measure;
   const [place, setPlace] = useState<Place | undefined>(undefined);
   const canvas = useRef<HTMLCanvasElement>(null);
   const isDark = useDarkness();
@@ -40,7 +44,7 @@ export function HeatChart({ heat }: { readonly heat: Heat }) {
   }, [heat, kind, isDark]);
   const shown = place === undefined ? undefined : rows[Math.min(place.row, rows.length - 1)];
   const open = (): void => {
-    if (shown !== undefined) location.hash = `#/regions/${shown.regionId}`;
+    if (shown !== undefined) go(linkToRegion(shown.regionId));
   };
   const most = mostOf(rows, kind);
   return (
@@ -51,7 +55,7 @@ export function HeatChart({ heat }: { readonly heat: Heat }) {
           <legend class="hidden-text">What to show</legend>
           {(['writes', 'reads'] as const).map((each) => (
             <label key={each}>
-              <input type="radio" name="heat" checked={kind === each} onChange={() => setKind(each)} />
+              <input type="radio" name="heat" checked={kind === each} onChange={() => setView({ measure: each })} />
               {each}
             </label>
           ))}
@@ -60,13 +64,18 @@ export function HeatChart({ heat }: { readonly heat: Heat }) {
           {shown === undefined || place === undefined ? (
             `The hottest: ${hottestText(rows, kind)}`
           ) : (
-            <PlaceText row={shown} atMs={atMs[place.column] ?? 0} perSecond={shown[kind][place.column] ?? 0} />
+            <PlaceText
+              row={shown}
+              href={linkToRegion(shown.regionId)}
+              atMs={atMs[place.column] ?? 0}
+              perSecond={shown[kind][place.column] ?? 0}
+            />
           )}
         </span>
         <span class="soft ramp">
           {rate(0)}
           <span class="colours" style={{ background: gradientOf(isDark ? 'dark' : 'light') }} />
-          {rate(most)}
+          {rate(most)} records {kind === 'writes' ? 'written' : 'read'}
         </span>
       </div>
       <div class="heat">
@@ -90,7 +99,7 @@ export function HeatChart({ heat }: { readonly heat: Heat }) {
             setPlace(next);
           }}
         />
-        <KeyAxis rows={rows} />
+        <KeyAxis rows={rows} kind={kind} />
         {place !== undefined && (
           <span
             class="crosshair"
@@ -113,42 +122,42 @@ export function HeatChart({ heat }: { readonly heat: Heat }) {
   );
 }
 
-const mostAxisLabels = 10;
-
-/** Names the keys of evenly spaced rows. Screen readers get the same names by the arrow keys. */
-function KeyAxis({ rows }: { readonly rows: readonly HeatRow[] }) {
-  const step = Math.ceil(rows.length / mostAxisLabels);
+/** Names the keys of the hottest rows, and of others where there is room. Screen readers get the same names by the arrow keys. */
+function KeyAxis({ rows, kind }: { readonly rows: readonly HeatRow[]; readonly kind: Kind }) {
   return (
     <div class="key-axis" aria-hidden="true">
-      {rows.map(
-        ({ regionId, keys }, row) =>
-          row % step === 0 && (
-            <span key={regionId} style={{ top: `${(100 * (row + 0.5)) / rows.length}%` }}>
-              {keys}
-            </span>
-          ),
-      )}
+      {labelledRows(rows.map((row) => row[kind])).map(({ isHot, row }) => (
+        <span
+          key={row}
+          class={isHot ? 'hot' : undefined}
+          title={rows[row]?.keys}
+          style={{ top: `${(100 * (row + 0.5)) / rows.length}%` }}
+        >
+          {rows[row]?.keys}
+        </span>
+      ))}
     </div>
   );
 }
 
 function hottestText(rows: readonly HeatRow[], kind: Kind): string {
-  const latest = (row: HeatRow): number => Math.max(0, ...row[kind].slice(-2));
+  const latest = (row: HeatRow): number => presentRateOf(row[kind]);
   const [hottest] = [...rows].sort((a, b) => latest(b) - latest(a));
   return hottest === undefined || latest(hottest) === 0 ? 'nothing' : `${hottest.keys}, ${rate(latest(hottest))}`;
 }
 
 interface PlaceTextProps {
   readonly row: HeatRow;
+  readonly href: string;
   readonly atMs: number;
   readonly perSecond: number;
 }
 
-function PlaceText({ row: { keys, regionId, regionCount }, atMs, perSecond }: PlaceTextProps) {
+function PlaceText({ row: { keys, regionId, regionCount }, href, atMs, perSecond }: PlaceTextProps) {
   const regions = regionCount === 1 ? `region ${regionId}` : counted(regionCount, 'region');
   return (
     <>
-      {clock(atMs).slice(0, 5)}, {keys} (<a href={`#/regions/${regionId}`}>{regions}</a>): {rate(perSecond)}
+      {clock(atMs).slice(0, 5)}, {keys} (<a href={href}>{regions}</a>): {rate(perSecond)}
     </>
   );
 }

@@ -1,14 +1,15 @@
-import { useState } from 'preact/hooks';
 import type { Glance } from '../src/api/glance.ts';
-import type { Playground, PlaygroundAction, PlaygroundNode } from '../src/api/playground.ts';
-import { ConnectionNotice } from './connection-notice.tsx';
+import type { Playground, PlaygroundOrder } from '../src/api/playground.ts';
+import { useChange } from './change.ts';
+import { ChangeNotice } from './change-controls.tsx';
 import { HealthCard } from './health-card.tsx';
 import { useLive } from './live.ts';
-import { Notice } from './notice.tsx';
+import { deeds, hasConsole, NodeCard } from './node-card.tsx';
 import { RegionMatrix } from './region-matrix.tsx';
 import { mergeRegions, type RegionTable } from './region-table.ts';
-import { post } from './request.ts';
+import { post, type RequestError } from './request.ts';
 import { StoreTable } from './store-table.tsx';
+import { View } from './view.tsx';
 import { WorkloadCard } from './workload-card.tsx';
 
 interface Topics {
@@ -23,119 +24,74 @@ const lastAnswerMs = 1_000;
 /** The page that injects faults into the nodes of a playground and shows the cluster heal. */
 export function PlaygroundPage() {
   const live = useLive<Topics>(['playground', 'glance', 'regions'], { regions: mergeRegions });
-  const [failure, setFailure] = useState('');
-  const { playground, glance, regions } = live.values;
-  const order = (node: string, action: PlaygroundAction): void => {
-    const sent = post('api/playground', { node, action });
-    const others = playground?.nodes.filter(({ name, state }) => name !== node && hasConsole(state)) ?? [];
-    const other = others.find(({ state }) => state === 'running') ?? others[0];
-    if (other !== undefined && node === playground?.here && ['kill', 'pause', 'cutOff'].includes(action)) {
-      // The loss of this node is watched, and undone, from the console of another. This one may stop before it answers.
-      const waited = new Promise((resolve) => setTimeout(resolve, lastAnswerMs));
-      void Promise.race([Promise.allSettled([sent]), waited]).then(() => location.assign(`${other.url}#/playground`));
-      return;
-    }
-    sent.then(
-      () => setFailure(''),
-      (error: Error) => setFailure(error.message),
-    );
-  };
-  const orderWorkload = (isRunning: boolean): void => {
-    post('api/playground/workload', { isRunning }).catch((error: Error) => setFailure(error.message));
-  };
-  const silentStores = glance?.stores.filter(({ state }) => state === 'silent').map(({ id }) => id) ?? [];
+  const health = live.of('glance');
+  const stores = health.value?.stores ?? [];
+  const silentStores = stores.filter(({ state }) => state === 'silent').map(({ id }) => id);
+  const isOld = health.state === 'stale';
   return (
     <>
-      <ConnectionNotice live={live} />
       <p>Take a node away, and watch the others go on. Every acknowledged write survives.</p>
-      <Notice role="alert" text={failure} />
-      <h2>Nodes</h2>
-      <div class="cards nodes">
-        {playground?.nodes.map((node) => (
-          <NodeCard
-            key={node.name}
-            node={node}
-            storeId={glance?.stores.find(({ address }) => address === node.address)?.id}
-            isHere={node.name === playground.here}
-            isLast={!playground.nodes.some((each) => each !== node && hasConsole(each.state))}
-            onOrder={(action) => order(node.name, action)}
-          />
-        ))}
-      </div>
-      {playground?.workload && <WorkloadCard workload={playground.workload} onOrder={orderWorkload} />}
-      {glance !== undefined && (
-        <>
-          <h2>What this node sees</h2>
-          <HealthCard glance={glance} />
-          <StoreTable stores={glance.stores} />
-          {regions !== undefined && <RegionMatrix regions={{ ...regions, silentStores }} chosen={undefined} />}
-        </>
-      )}
+      <View reading={live.of('playground')} what="the nodes">
+        {(playground) => <Faults playground={playground} stores={stores} />}
+      </View>
+      <h2>What this node sees</h2>
+      <View reading={health} what="the cluster's health">
+        {(glance) => (
+          <>
+            <HealthCard glance={glance} isOld={isOld} />
+            {stores.length > 0 && <StoreTable stores={stores} isOld={isOld} />}
+          </>
+        )}
+      </View>
+      <View reading={live.of('regions')} what="the regions">
+        {(regions) => <RegionMatrix regions={{ ...regions, silentStores }} chosen={undefined} />}
+      </View>
     </>
   );
 }
 
-const actions: Readonly<Record<PlaygroundNode['state'], readonly (readonly [PlaygroundAction, string])[]>> = {
-  running: [
-    ['kill', 'Kill'],
-    ['pause', 'Pause'],
-    ['cutOff', 'Cut off'],
-    ['restart', 'Restart'],
-  ],
-  killed: [['start', 'Start']],
-  paused: [
-    ['resume', 'Resume'],
-    ['kill', 'Kill'],
-  ],
-  'cut off': [
-    ['rejoin', 'Reconnect'],
-    ['kill', 'Kill'],
-  ],
-};
-
-interface NodeCardProps {
-  readonly node: PlaygroundNode;
-  readonly storeId: number | undefined;
-  readonly isHere: boolean;
-  /** Whether no other node has a console from which this one could be brought back. */
-  readonly isLast: boolean;
-  readonly onOrder: (action: PlaygroundAction) => void;
-}
-
-function NodeCard({ node: { name, state, address, url }, storeId, isHere, isLast, onOrder }: NodeCardProps) {
-  const light = state === 'running' ? 'up' : state === 'killed' ? 'gone' : 'silent';
+function Faults({ playground, stores }: { readonly playground: Playground; readonly stores: Glance['stores'] }) {
+  const { here, nodes, workload } = playground;
+  /** A node is called by its store, as on the other pages, as soon as that is known. */
+  const titleOf = (name: string): string => {
+    const store = stores.find(({ address }) => address === nodes.find((node) => node.name === name)?.address);
+    return store === undefined ? name : `Store ${store.id}`;
+  };
+  const change = useChange({
+    send: (order: PlaygroundOrder) => sendOrder(order, playground),
+    done: (_answer, { action, node }) => `${titleOf(node)} was ${deeds[action]}.`,
+  });
   return (
-    <section class={`card ${light}`} aria-label={name}>
-      <h3>
-        <span class="light" aria-hidden="true" /> {name}
-        {storeId !== undefined && ` (store ${storeId})`} <span class="state">{state}</span>
-      </h3>
-      <p class="soft">
-        {address}
-        {isHere && ' · serves this page'}
-        {!isHere && hasConsole(state) && (
-          <>
-            {' · '}
-            <a href={`${url}#/playground`}>its console</a>
-          </>
-        )}
-      </p>
-      <div class="controls">
-        {actions[state].map(([action, title]) => (
-          <button
-            key={action}
-            type="button"
-            disabled={isLast && (action === 'kill' || action === 'pause')}
-            onClick={() => onOrder(action)}
-          >
-            {title}
-          </button>
+    <>
+      <h2>Nodes</h2>
+      <div class="cards nodes">
+        {nodes.map((node) => (
+          <NodeCard
+            key={node.name}
+            node={node}
+            title={titleOf(node.name)}
+            isHere={node.name === here}
+            isLast={!nodes.some((each) => each !== node && hasConsole(each.state))}
+            change={change}
+          />
         ))}
       </div>
-    </section>
+      <ChangeNotice change={change} />
+      {workload !== undefined && <WorkloadCard workload={workload} titleOf={titleOf} />}
+    </>
   );
 }
 
-function hasConsole(state: PlaygroundNode['state']): boolean {
-  return state === 'running' || state === 'cut off';
+async function sendOrder(order: PlaygroundOrder, { here, nodes }: Playground): Promise<void> {
+  const sent = post('api/playground', order);
+  const others = nodes.filter(({ name, state }) => name !== order.node && hasConsole(state));
+  const other = others.find(({ state }) => state === 'running') ?? others[0];
+  if (other === undefined || order.node !== here || !['kill', 'pause', 'cutOff'].includes(order.action)) {
+    await sent;
+    return;
+  }
+  // The loss of this node is watched, and undone, from the console of another. This one may stop before it answers.
+  const refusal = sent.catch((error: RequestError) => (error.isFinal ? Promise.reject(error) : undefined));
+  await Promise.race([refusal, new Promise((resolve) => setTimeout(resolve, lastAnswerMs))]);
+  location.assign(`${other.url}#/playground`);
 }

@@ -2,22 +2,24 @@ import type { ConsiderationView, RegionDetail } from '../src/api/regions.ts';
 import { useCardFocus } from './card-focus.ts';
 import { useLive } from './live.ts';
 import { bytes, rate, whole } from './quantity.ts';
+import { useRegionView } from './region-view.ts';
+import { View } from './view.tsx';
 
 /** One region: its replicas, and why they are where they are. */
 export function RegionDetailCard({ regionId }: { readonly regionId: number }) {
   const topic = `region:${regionId}` as const;
-  const { values, error } = useLive<Record<typeof topic, RegionDetail>>([topic]);
-  const detail = values[topic];
-  const failure = error?.message;
+  const reading = useLive<Record<typeof topic, RegionDetail>>([topic]).of(topic);
+  const { linkToRegion } = useRegionView();
   const card = useCardFocus();
   return (
     <section ref={card} tabIndex={-1} class="card" aria-labelledby="region-title">
       <header>
         <h2 id="region-title">Region {regionId}</h2>
-        <a href="#/regions">Close</a>
+        <a href={linkToRegion()}>Close</a>
       </header>
-      {failure !== undefined && <p>This region cannot be read now, or has merged into a neighbour: {failure}.</p>}
-      {detail !== undefined && <RegionFacts detail={detail} />}
+      <View reading={reading} what="this region">
+        {(detail) => <RegionFacts detail={detail} />}
+      </View>
     </section>
   );
 }
@@ -38,7 +40,7 @@ function RegionFacts({ detail }: { readonly detail: RegionDetail }) {
         <dd>{bytes(row.bytes)}</dd>
         <dt>Traffic</dt>
         <dd>
-          {rate(row.writesPerSecond)} written, {rate(row.readsPerSecond)} read
+          records written: {rate(row.writesPerSecond)}, records read: {rate(row.readsPerSecond)}
         </dd>
         <dt>Epoch</dt>
         <dd>

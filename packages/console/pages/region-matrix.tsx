@@ -2,8 +2,10 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { RegionRow, ReplicaState } from '../src/api/regions.ts';
 import { Column } from './column.tsx';
 import { bytes, counted, rate } from './quantity.ts';
-import { useRegionOfKey } from './region-of-key.ts';
+import { foundRows, useRegionSearch } from './region-search.ts';
 import { isUnusual, type RegionTable, rowsWithLosses } from './region-table.ts';
+import { type RegionView, useRegionView } from './region-view.ts';
+import { ReadNotice } from './view.tsx';
 
 /** As in the style sheet: on a phone, a region's keys take up to three lines. */
 const rowHeightOf = (): number => (matchMedia('(max-width: 620px)').matches ? 52 : 34);
@@ -28,7 +30,7 @@ const meanings: readonly (readonly [ReplicaState, string])[] = [
   ['missing', 'does not answer'],
 ];
 
-type Choice = 'all' | 'unusual' | 'busy';
+type Choice = RegionView['show'];
 
 /** The table of regions by stores. Only the visible rows are rendered. */
 export function RegionMatrix({
@@ -38,13 +40,14 @@ export function RegionMatrix({
   readonly regions: RegionTable;
   readonly chosen: number | undefined;
 }) {
-  const [search, setSearch] = useState('');
-  const [choice, setChoice] = useState<Choice>('all');
-  const holder = useRegionOfKey(search);
-  const rows = useMemo(
-    () => selectRows(findRows(rowsWithLosses(regions), search, holder), choice),
-    [regions, search, holder, choice],
+  const { view, setView, linkToRegion } = useRegionView();
+  const { search, show } = view;
+  const searched = useRegionSearch(search);
+  const found = useMemo(
+    () => foundRows(rowsWithLosses(regions), search, searched.value),
+    [regions, search, searched.value],
   );
+  const rows = useMemo(() => selectRows(found.rows, show), [found, show]);
   const { frame, first, last, rowHeight } = useVisibleRows(rows.length);
   const columns = regions.stores.length > mostColumns ? undefined : regions.stores;
   return (
@@ -55,23 +58,27 @@ export function RegionMatrix({
           Search
           <input
             type="search"
-            placeholder="key or number"
+            placeholder="key, collection/key or number"
             value={search}
-            onInput={(event) => setSearch(event.currentTarget.value)}
+            onInput={(event) => setView({ search: event.currentTarget.value }, { replace: true })}
           />
         </label>
         <label>
           Show
-          <select value={choice} onChange={(event) => setChoice(event.currentTarget.value as Choice)}>
+          <select value={show} onChange={(event) => setView({ show: event.currentTarget.value as Choice })}>
             <option value="all">all</option>
             <option value="unusual">those where something is going on</option>
             <option value="busy">the busiest first</option>
           </select>
         </label>
         <span class="soft" role="status">
-          {counted(rows.length, 'region')}
+          {(search === '' || searched.value !== undefined) && counted(rows.length, 'region')}
         </span>
       </div>
+      {search !== '' && <ReadNotice reading={searched} what="the place of this key" />}
+      <p class="found" role="status">
+        {found.sentences.join(' ')}
+      </p>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls is reached by keyboard. */}
       <section class="scroll tall" ref={frame} tabIndex={0} aria-label="Matrix of regions and stores">
         <table class="matrix" aria-rowcount={rows.length + 1}>
@@ -89,8 +96,8 @@ export function RegionMatrix({
                 ))
               )}
               <Column title="Size" kind="number" />
-              <Column title="Written" kind="number" />
-              <Column title="Read" kind="number" />
+              <Column title="Records written" kind="number" />
+              <Column title="Records read" kind="number" />
             </tr>
           </thead>
           <tbody>
@@ -99,6 +106,7 @@ export function RegionMatrix({
               <MatrixRow
                 key={row.id}
                 row={row}
+                href={linkToRegion(row.id)}
                 columns={columns}
                 position={first + index + 2}
                 isChosen={row.id === chosen}
@@ -118,24 +126,29 @@ export function RegionMatrix({
           </span>
         ))}
       </p>
+      <p class="soft">
+        Regions count stored records. One write of a program may make several: a value, its version, a lock, and the
+        rows of indexes.
+      </p>
     </section>
   );
 }
 
 interface MatrixRowProps {
   readonly row: RegionRow;
+  readonly href: string;
   /** The stores that have a column of their own; `undefined` when none has. */
   readonly columns: readonly number[] | undefined;
   readonly position: number;
   readonly isChosen: boolean;
 }
 
-function MatrixRow({ row, columns, position, isChosen }: MatrixRowProps) {
+function MatrixRow({ row, href, columns, position, isChosen }: MatrixRowProps) {
   return (
     <tr aria-rowindex={position} class={isChosen ? 'chosen' : undefined}>
       <th scope="row">
         <div>
-          <a href={`#/regions/${row.id}`} title={row.work === '' ? row.keys : `${row.keys}; ${row.work}`}>
+          <a href={href} title={row.work === '' ? row.keys : `${row.keys}; ${row.work}`}>
             {row.id}
           </a>{' '}
           {row.work !== '' && (
@@ -217,13 +230,6 @@ function useVisibleRows(count: number) {
   const rowHeight = rowHeightOf();
   const first = Math.max(0, Math.min(count, Math.floor(view.top / rowHeight)) - spareRows);
   return { frame, rowHeight, first, last: Math.min(count, first + Math.ceil(view.height / rowHeight) + 2 * spareRows) };
-}
-
-/** The rows whose id or label matches the search, or else the row of the region that contains the search as a key. */
-function findRows(rows: readonly RegionRow[], search: string, holder: number | null): readonly RegionRow[] {
-  const wanted = search.trim().toLowerCase();
-  const named = rows.filter(({ id, keys }) => String(id) === wanted || keys.toLowerCase().includes(wanted));
-  return named.length > 0 ? named : rows.filter(({ id }) => id === holder);
 }
 
 function selectRows(found: readonly RegionRow[], choice: Choice): readonly RegionRow[] {

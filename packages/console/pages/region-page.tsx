@@ -1,5 +1,4 @@
 import type { Heat } from '../src/api/regions.ts';
-import { ConnectionNotice } from './connection-notice.tsx';
 import { HeatChart } from './heat-chart.tsx';
 import { mergeHeat } from './heat-table.ts';
 import { useLive } from './live.ts';
@@ -7,6 +6,7 @@ import type { PageProps } from './page.ts';
 import { RegionDetailCard } from './region-detail.tsx';
 import { RegionMatrix } from './region-matrix.tsx';
 import { mergeRegions, type RegionTable } from './region-table.ts';
+import { View } from './view.tsx';
 
 interface Topics {
   readonly regions: RegionTable;
@@ -16,18 +16,18 @@ interface Topics {
 /** Where the regions are, and which of them are busy. */
 export function RegionPage({ rest }: PageProps) {
   const live = useLive<Topics>(['regions', 'heat'], { regions: mergeRegions, heat: mergeHeat });
-  const { regions, heat } = live.values;
-  const chosen = Number(rest) || undefined;
+  const chosen = /^[1-9]\d{0,14}$/.test(rest) ? Number(rest) : undefined;
   return (
     <>
-      <ConnectionNotice live={live} />
       {chosen !== undefined && <RegionDetailCard key={chosen} regionId={chosen} />}
-      {heat !== undefined && <HeatChart heat={heat} />}
-      {regions === undefined ? (
-        <p class="soft">Asking the cluster …</p>
-      ) : (
-        <RegionMatrix regions={regions} chosen={chosen} />
-      )}
+      <View reading={live} what="the regions">
+        {({ heat, regions }) => (
+          <>
+            {heat !== undefined && <HeatChart heat={heat} />}
+            {regions !== undefined && <RegionMatrix regions={regions} chosen={chosen} />}
+          </>
+        )}
+      </View>
     </>
   );
 }

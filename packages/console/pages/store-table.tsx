@@ -2,8 +2,14 @@ import type { StoreGlance } from '../src/api/glance.ts';
 import { Column } from './column.tsx';
 import { bytes, counted, rate, span, whole } from './quantity.ts';
 
+interface StoreTableProps {
+  readonly stores: readonly StoreGlance[];
+  /** Whether a newer answer is overdue. */
+  readonly isOld: boolean;
+}
+
 /** The table of stores with their load and disk space. */
-export function StoreTable({ stores }: { readonly stores: readonly StoreGlance[] }) {
+export function StoreTable({ stores, isOld }: StoreTableProps) {
   return (
     <section aria-labelledby="stores-title">
       <h2 id="stores-title">Stores</h2>
@@ -22,7 +28,7 @@ export function StoreTable({ stores }: { readonly stores: readonly StoreGlance[]
           </thead>
           <tbody>
             {stores.map((store) => (
-              <StoreRow key={store.id} store={store} />
+              <StoreRow key={store.id} store={store} isOld={isOld} />
             ))}
           </tbody>
         </table>
@@ -31,14 +37,18 @@ export function StoreTable({ stores }: { readonly stores: readonly StoreGlance[]
   );
 }
 
-function StoreRow({ store }: { readonly store: StoreGlance }) {
+function StoreRow({ store, isOld }: { readonly store: StoreGlance; readonly isOld: boolean }) {
   const { id, address, labels = [], state, silentMs, diskBytes, diskFreeBytes } = store;
-  const silence = silentMs === null ? '' : ` for ${span(silentMs)}`;
+  const silence = silentMs === null || isOld ? '' : ` for ${span(silentMs)}`;
   const states = { up: 'up', silent: `silent${silence}`, leaving: 'leaving', gone: 'gone' } as const;
   return (
     <tr class={state}>
       <th scope="row">
-        <span class="light" aria-hidden="true" /> {id} <span class="state">{states[state]}</span>
+        <span class="light" aria-hidden="true" /> {id}{' '}
+        <span class="state">
+          {isOld && 'was '}
+          {states[state]}
+        </span>
         <span class="address">
           {address}
           {store.isHere ? ' (this node)' : ''}
@@ -53,7 +63,7 @@ function StoreRow({ store }: { readonly store: StoreGlance }) {
         {state === 'silent' ? '–' : rate(store.readsPerSecond)}
       </td>
       <td class="number" data-label="Leader of">
-        {whole(store.leaders)} of {counted(store.regions, 'region')}
+        {state === 'silent' ? '–' : whole(store.leaders)} of {counted(store.regions, 'region')}
       </td>
       <td class="number" data-label="Data">
         {bytes(store.regionBytes)}

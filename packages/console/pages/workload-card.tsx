@@ -1,26 +1,37 @@
 import { useEffect } from 'preact/hooks';
-import type { PlaygroundAction, PlaygroundEvent, PlaygroundWorkload } from '../src/api/playground.ts';
+import type { PlaygroundEvent, PlaygroundWorkload } from '../src/api/playground.ts';
+import { useChange } from './change.ts';
+import { ChangeButton, ChangeNotice } from './change-controls.tsx';
+import { deeds } from './node-card.tsx';
 import { clock, delay, span, whole } from './quantity.ts';
+import { post } from './request.ts';
 
 interface WorkloadCardProps {
   readonly workload: PlaygroundWorkload;
-  readonly onOrder: (isRunning: boolean) => void;
+  /** What the page calls a node. */
+  readonly titleOf: (node: string) => string;
 }
 
 /** The playground's own writes, which begin when this card is first shown: how many there are, and how long each fault held them up. */
-export function WorkloadCard({ workload, onOrder }: WorkloadCardProps) {
+export function WorkloadCard({ workload, titleOf }: WorkloadCardProps) {
   const { state, acknowledged, readBack, lost, failure, events } = workload;
+  // The card itself shows the outcome.
+  const change = useChange({
+    send: (isRunning: boolean) => post('api/playground/workload', { isRunning }),
+    done: () => '',
+  });
   useEffect(() => {
-    if (state === 'not begun') onOrder(true);
+    if (state === 'not begun') change.start(true);
   }, [state]);
   return (
     <section class="card workload" aria-labelledby="workload-title">
       <header>
         <h2 id="workload-title">Writes</h2>
-        <button type="button" onClick={() => onOrder(state !== 'running')}>
+        <ChangeButton change={change} onClick={() => change.start(state !== 'running')}>
           {state === 'running' ? 'Stop writing' : 'Write'}
-        </button>
+        </ChangeButton>
       </header>
+      <ChangeNotice change={change} />
       <ul class="counts">
         <li>
           <b>{whole(acknowledged)}</b> acknowledged
@@ -41,7 +52,7 @@ export function WorkloadCard({ workload, onOrder }: WorkloadCardProps) {
         <ul class="versions">
           {events.map((event) => (
             <li key={event.atMs}>
-              <span class="soft">{clock(event.atMs)}</span> {causeOf(event)}: <strong>{pauseOf(event)}</strong>
+              <span class="soft">{clock(event.atMs)}</span> {causeOf(event, titleOf)}: <strong>{pauseOf(event)}</strong>
             </li>
           ))}
         </ul>
@@ -50,18 +61,8 @@ export function WorkloadCard({ workload, onOrder }: WorkloadCardProps) {
   );
 }
 
-const deeds: Readonly<Record<PlaygroundAction, string>> = {
-  kill: 'killed',
-  start: 'started',
-  pause: 'paused',
-  resume: 'resumed',
-  cutOff: 'cut off',
-  rejoin: 'reconnected',
-  restart: 'restarted',
-};
-
-function causeOf({ order }: PlaygroundEvent): string {
-  return order === undefined ? 'Without an order from here' : `${order.node} ${deeds[order.action]}`;
+function causeOf({ order }: PlaygroundEvent, titleOf: WorkloadCardProps['titleOf']): string {
+  return order === undefined ? 'Without an order from here' : `${titleOf(order.node)} ${deeds[order.action]}`;
 }
 
 function pauseOf({ isWaiting, pauseMs }: PlaygroundEvent): string {

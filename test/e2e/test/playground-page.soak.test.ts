@@ -38,7 +38,7 @@ test.skipIf(browserPath === undefined)(
     await page.getByRole('region', { name: 'node-3' }).getByRole('button', { name: 'Pause' }).click();
     await page.waitForURL(`http://127.0.0.1:${base + 11}/#/playground`);
     await page.getByRole('cell', { name: 'missing' }).nth(2).waitFor();
-    await page.getByText(/node-3 paused: /).waitFor();
+    await page.getByText(/Store \d+ paused: /).waitFor();
     const countOf = async (what: string): Promise<number> => {
       return Number((await page.getByText(new RegExp(`^[\\d,]+ ${what}$`)).textContent()).replace(/\D/g, ''));
     };
