@@ -79,13 +79,8 @@ export function NodeCard({ node: { name, state, address, url }, title, isHere, i
       </div>
       <p class="soft">
         {address} · process {name}
-        {isHere && ' · serves this page'}
-        {!isHere && hasConsole(state) && (
-          <>
-            {' · '}
-            <a href={`${url}#/playground`}>its console</a>
-          </>
-        )}
+        <br />
+        {isHere ? 'serves this page' : hasConsole(state) && <a href={`${url}#/playground`}>its console</a>}
       </p>
     </section>
   );

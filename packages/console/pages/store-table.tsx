@@ -39,7 +39,7 @@ export function StoreTable({ stores, isOld }: StoreTableProps) {
 
 function StoreRow({ store, isOld }: { readonly store: StoreGlance; readonly isOld: boolean }) {
   const { id, address, labels = [], state, silentMs, diskBytes, diskFreeBytes } = store;
-  const silence = silentMs === null || isOld ? '' : ` for ${span(silentMs)}`;
+  const silence = silentMs === null || silentMs < 1_000 || isOld ? '' : ` for ${span(silentMs)}`;
   const states = { up: 'up', silent: `silent${silence}`, leaving: 'leaving', gone: 'gone' } as const;
   return (
     <tr class={state}>

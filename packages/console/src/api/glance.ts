@@ -106,7 +106,7 @@ export interface Glance {
   readonly health: Health;
   readonly stores: readonly StoreGlance[];
   readonly regionCount: number;
-  /** Missing while the scheduler does not answer. */
+  /** Missing while the scheduler does not answer, and for the moment in which a store comes or goes. */
   readonly tolerance?: ToleranceGlance | undefined;
   /** Missing if the cluster has none, and while the scheduler or the archive's writer does not answer. */
   readonly archive?: ArchiveGlance | undefined;

@@ -13,7 +13,7 @@ import {
 import type { ArchiveGlance, Glance, StoreGlance, ToleranceGlance, Traffic, VersionGlance } from '../api/glance.ts';
 import type { ClusterAccess, ConsoleCluster } from '../cluster/cluster-access.ts';
 import type { RegionSnapshot, RegionWatch } from '../cluster/region-watch.ts';
-import type { StoreWatch, WatchedStore } from '../cluster/store-watch.ts';
+import type { StoreSnapshot, StoreWatch, WatchedStore } from '../cluster/store-watch.ts';
 import { trafficIntervalMs } from '../history/store-history.ts';
 import { RegionSums } from './region-sums.ts';
 import { perSecond, type TrafficSeries, type UnknownTime } from './traffic-series.ts';
@@ -43,15 +43,15 @@ export class GlanceReader {
   /** The cluster as it is now. Parts that cannot be reached are findings, not errors. */
   async glance(): Promise<Glance> {
     const { cluster, closing } = this.#sources.access;
-    const [{ atMs, hasSchedulerAnswered, stores: watched }, snapshot] = await Promise.all([
-      this.#sources.stores.read(),
+    const [{ atMs, hasSchedulerAnswered, stores: watched, verdict }, snapshot] = await Promise.all([
+      this.#storesWithVerdict(),
       this.#sources.regions.read('sums').catch(() => this.#lastRegions),
     ]);
     this.#lastRegions = snapshot;
     const { maxReplicas: wantedReplicas = 0, regions } = snapshot ?? {};
     const regionBytes = this.#sums.bytesByStore(regions ?? []);
     const lost = new Set(watched.filter(({ isSilent }) => isSilent).map(({ id }) => id));
-    const { backups, stores: asked, tolerance } = (hasSchedulerAnswered && (await this.#verdict(watched))) || {};
+    const { backups, stores: asked, tolerance } = verdict ?? {};
     // No finding names a key, since this page is also for those who may not read it.
     const health = judgeHealth({
       isSeenByNode: true,
@@ -92,6 +92,16 @@ export class GlanceReader {
     );
   }
 
+  /** A verdict asks the stores itself, a moment apart. One that finds other stores silent is not shown, so that the page has one state. */
+  async #storesWithVerdict(): Promise<StoreSnapshot & { readonly verdict?: Verdict | undefined }> {
+    const first = await this.#sources.stores.read();
+    const verdict = first.hasSchedulerAnswered ? await this.#verdict(first.stores) : undefined;
+    if (verdict === undefined || agree(first, verdict)) return { ...first, verdict };
+    this.#judgedStates = '';
+    const second = await this.#sources.stores.read();
+    return agree(second, verdict) && second.hasSchedulerAnswered ? { ...second, verdict } : second;
+  }
+
   async #verdict(stores: readonly WatchedStore[]): Promise<Verdict | undefined> {
     const before = this.#judgedStates;
     this.#judgedStates = stores
@@ -103,6 +113,11 @@ export class GlanceReader {
       cluster.verdict?.(hasChanged) ?? cluster.tolerance?.(hasChanged).then((tolerance) => ({ tolerance }));
     return asking?.catch(() => undefined);
   }
+}
+
+function agree({ stores }: StoreSnapshot, verdict: Verdict): boolean {
+  const silences = new Map(verdict.stores?.map(({ status, store }) => [store.id, status === undefined]));
+  return stores.every(({ id, isSilent }) => (silences.get(id) ?? isSilent) === isSilent);
 }
 
 function storeCondition({ info, isSilent, told }: WatchedStore): StoreCondition[] {
