@@ -5,7 +5,7 @@ import type { RawClient } from '@flotilla/client';
 import type { Runtime } from '@flotilla/runtime';
 import type { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import type { createTransactionClient } from '@flotilla/transaction';
-import type { Browser, Page } from 'playwright-core';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 // @ts-expect-error A module without types, as scripts use it, too.
 import { browserPath, openBrowser } from '../../../discovery/test/browser.mjs';
@@ -50,7 +50,7 @@ export interface SampleClients {
 export interface BrowserFixture {
   readonly browser: Browser;
   /** Opens `URL/#/PATH` on a phone. The test fails if the page ends with an error, too wide, or with a fault of accessibility. */
-  openAt(url: string, path: string): Promise<Page>;
+  openAt(url: string, path: string, options?: BrowserContextOptions): Promise<Page>;
 }
 
 /** The browser and the cluster of a test file. */
@@ -72,8 +72,8 @@ export function useBrowser(): BrowserFixture {
     get browser() {
       return browser;
     },
-    async openAt(url, path) {
-      const { page, complaints } = await openConsolePage(browser, url, path, limitMs);
+    async openAt(url, path, options) {
+      const { page, complaints } = await openConsolePage(browser, url, path, limitMs, options);
       onTestFinished(async () => {
         const found = await complaints();
         await page.close();

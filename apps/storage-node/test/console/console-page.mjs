@@ -10,8 +10,8 @@ const unnamed =
  * Opens a page on a phone. `complaints` looks at it as it is then: errors, requests to anybody else, what is wider than the screen, and what
  * a screen reader or weak eyes would stumble over, in the light and in the dark.
  */
-export async function openConsolePage(browser, url, path, timeoutMs) {
-  const page = await browser.newPage(phone);
+export async function openConsolePage(browser, url, path, timeoutMs, options = {}) {
+  const page = await browser.newPage({ ...phone, ...options });
   page.setDefaultTimeout(timeoutMs);
   const complaints = [];
   page.on('pageerror', (error) => complaints.push(error.message));
