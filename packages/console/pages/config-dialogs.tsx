@@ -147,7 +147,10 @@ function ChangedMeanwhile({ change, shown, entry, onAccept }: ChangedMeanwhilePr
   };
   return (
     <div class="meanwhile">
-      <ConfigText title={titleOf('Changed while this dialog was open. The key now has', entry)} entry={entry} />
+      <ConfigText
+        title={titleOf('The value was changed while this dialog was open. The new value', entry)}
+        entry={entry}
+      />
       {!entry?.isEncrypted && (
         <ChangeButton change={change} onClick={accept}>
           I have seen this change

@@ -16,10 +16,13 @@ export function CoordinationPage({ rest: chosen }: PageProps) {
     <>
       {chosen !== '' && <ConfigCard key={chosen} name={chosen} />}
       <View reading={reading} what="the locks and services">
-        {({ lines, services, serviceCount }) => (
+        {({ hasMorePlaces, lines, services, serviceCount }) => (
           <>
             <Lines title="Locks" lines={lines.filter(({ kind }) => kind !== 'election')} holder="Held by" />
             <Lines title="Elections" lines={lines.filter(({ kind }) => kind === 'election')} holder="Led by" />
+            {hasMorePlaces && (
+              <p class="soft">There are too many holders and waiters to list, so the latest are left out.</p>
+            )}
             <Services services={services} count={serviceCount} />
           </>
         )}

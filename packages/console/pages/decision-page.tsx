@@ -72,7 +72,7 @@ const causes: Readonly<Record<string, string>> = {
 
 function causeOf({ kind, purpose, source }: OperatorView): string {
   if (kind === 'admin' || purpose === '') return causes[kind] ?? 'a placement rule asks for it';
-  return `${purpose} (${source})`;
+  return `${purpose.replace(/^it /, 'the region ')} (${source})`;
 }
 
 function outcomeOf({ ageMs, reason, state }: OperatorView): string {
@@ -85,9 +85,9 @@ function memoryOf({ ledSinceMs, operators }: Decisions): string {
   if (ledSinceMs === undefined) return 'The scheduler forgets its decisions when it restarts or its leader changes.';
   const hasEarlier = operators.some(({ beganAtMs = 0 }) => beganAtMs < ledSinceMs - 1_000);
   const earlier = hasEarlier
-    ? 'Of earlier decisions, only those that this console has seen are listed'
-    : 'Earlier decisions are not listed';
-  return `The scheduler started, or its leader changed, at ${timeOf(ledSinceMs)}. ${earlier}; the log of the former leader has all.`;
+    ? 'Of earlier decisions, only those that this console has seen are listed; its log has all'
+    : 'Earlier decisions are only in its log';
+  return `The scheduler started, or its leader changed, at ${timeOf(ledSinceMs)}. ${earlier}.`;
 }
 
 function timeOf(atMs: number): string {

@@ -37,7 +37,7 @@ test('tells who holds what since when, who waits, and what is configured', async
   }
   expect(found.services).toMatchObject([{ name: 'cart', instances: [{ id: 'cart-1', health: 'healthy' }] }]);
   expect(found.config).toMatchObject([{ key: 'limits', value: 'a\nc' }]);
-  expect(found).toMatchObject({ serviceCount: 1, configCount: 1 });
+  expect(found).toMatchObject({ serviceCount: 1, configCount: 1, hasMorePlaces: false });
   expect(found.leases.length).toBe(found.leaseCount);
   const { versions } = await readConfigHistory(coordinator, 'limits');
   expect(versions.map(({ author, changes }) => [author, changes.map(({ type, line }) => `${type} ${line}`)])).toEqual([

@@ -91,6 +91,8 @@ export interface LeaseView {
 /** The answer of `/api/coordination`. Each list is cut to a length that a person can look through. */
 export interface Coordination {
   readonly lines: readonly LineView[];
+  /** Whether there are too many holders and waiters to list, so that the latest are left out. */
+  readonly hasMorePlaces: boolean;
   readonly services: readonly ServiceView[];
   readonly config: readonly ConfigEntryView[];
   readonly leases: readonly LeaseView[];

@@ -18,7 +18,7 @@ export async function readCoordination(coordinator: Coordinator, nowMs: number):
     coordinator.backend.leases(),
   ]);
   return {
-    lines,
+    ...lines,
     services: await readServices(coordinator, names.slice(0, mostServices)),
     ...config,
     leases: await readLeases(coordinator, leaseIds.slice(0, mostLeases), nowMs),

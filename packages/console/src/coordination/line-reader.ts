@@ -5,7 +5,7 @@ import {
   leaseGrantTimeMs,
   prefixRange,
 } from '@flotilla/coordination';
-import type { LineView, PlaceView } from '../api/coordination.ts';
+import type { Coordination, LineView, PlaceView } from '../api/coordination.ts';
 
 const prefixes = [
   ['/locks/', 'lock'],
@@ -20,16 +20,19 @@ const placePattern = /^(.+)\/(r?)([0-9a-f]+)$/;
 const longestOwner = 200;
 
 /** Reads the holders and waiters of all locks, elections and semaphores under Flotilla's default prefixes. */
-export async function readLines(backend: CoordinationBackend, nowMs: number): Promise<LineView[]> {
+export async function readLines(
+  backend: CoordinationBackend,
+  nowMs: number,
+): Promise<Pick<Coordination, 'hasMorePlaces' | 'lines'>> {
   const found = await Promise.all(
     prefixes.map(async ([prefix, kind]) => {
       const sort = { by: 'createRevision', order: 'ascending' } as const;
-      const { kvs } = await backend.range({ ...prefixRange(Buffer.from(prefix)), limit: mostPlaces, sort });
+      const { count, kvs } = await backend.range({ ...prefixRange(Buffer.from(prefix)), limit: mostPlaces, sort });
       const programs = kind === 'election' && kvs.length > 0 ? await readPrograms(backend) : undefined;
-      return linesOf(kvs, prefix.length, kind, nowMs, programs);
+      return { lines: linesOf(kvs, prefix.length, kind, nowMs, programs), hasMore: count > kvs.length };
     }),
   );
-  return found.flat();
+  return { lines: found.flatMap(({ lines }) => lines), hasMorePlaces: found.some(({ hasMore }) => hasMore) };
 }
 
 /** The names of the candidates' programs, by their leases. */

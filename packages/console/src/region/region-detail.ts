@@ -1,7 +1,7 @@
 import type { OperatorClient } from '@flotilla/scheduler-client';
 import { withLostReplicas } from '../api/lost-replicas.ts';
 import type { RegionDetail } from '../api/regions.ts';
-import { withKeyLabels } from '../cluster/key-label.ts';
+import { readableSentence } from '../decision/readable-sentence.ts';
 import { regionRow } from './region-row.ts';
 
 /** One region in full, and why it is where it is. @throws {SchedulerError} with code `regionNotFound`. */
@@ -23,11 +23,11 @@ export async function readRegionDetail(
     memberVersion: info.region?.regionEpoch?.confVer ?? 0,
     term: info.term,
     keyCount: info.approximateKeys,
-    history: history.map(withKeyLabels),
+    history: history.map(readableSentence),
     considerations: considerations.map(({ by, decision, notes }) => ({
       by,
-      decision: withKeyLabels(decision),
-      notes: notes.map(withKeyLabels),
+      decision: readableSentence(decision),
+      notes: notes.map(readableSentence),
     })),
   };
 }

@@ -1,6 +1,7 @@
 import { type flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
 import type { RegionRow, ReplicaState } from '../api/regions.ts';
-import { labelOfRange, withKeyLabels } from '../cluster/key-label.ts';
+import { labelOfRange } from '../cluster/key-label.ts';
+import { readableSentence } from '../decision/readable-sentence.ts';
 
 /** An earlier row and the region that it was built from. */
 export interface FormerRow {
@@ -23,7 +24,7 @@ export function regionRow(info: flotillapb.RegionInfo, former?: FormerRow): Regi
     bytes: approximateSize,
     writesPerSecond: perSecond(flow?.keysWritten ?? 0),
     readsPerSecond: perSecond(flow?.keysRead ?? 0),
-    work: operator?.status === schedulerpb.OperatorStatus.RUNNING ? withKeyLabels(operator.description) : '',
+    work: operator?.status === schedulerpb.OperatorStatus.RUNNING ? readableSentence(operator.description) : '',
   };
 }
 
