@@ -1,7 +1,8 @@
 import { flotillapb, metapb } from '@flotilla/protocol';
 import { expect, test } from 'vitest';
 import { archiveFindings, backupConditionOf } from '../src/health/backup-findings.ts';
-import { type ClusterCondition, judgeHealth, type StoreCondition } from '../src/health/cluster-health.ts';
+import type { ClusterCondition, StoreCondition } from '../src/health/cluster-condition.ts';
+import { judgeHealth } from '../src/health/cluster-health.ts';
 import { findingText } from '../src/health/finding.ts';
 import { tallyRegions } from '../src/health/region-tally.ts';
 

@@ -2,7 +2,7 @@ import type { flotillapb, metapb } from '@flotilla/protocol';
 import { type AskedStore, catchingUp, raftGroupsOf, type ToleranceFacts } from '../tolerance/raft-groups.ts';
 import type { Tolerance } from '../tolerance/tolerance.ts';
 import { backupConditionOf } from './backup-findings.ts';
-import type { ClusterCondition, StoreCondition } from './cluster-health.ts';
+import type { ClusterCondition, StoreCondition } from './cluster-condition.ts';
 import { tallyRegions } from './region-tally.ts';
 
 /** What is known of a cluster beside the answers that `gatherToleranceFacts` gives. */

@@ -1,51 +1,16 @@
 // The one judgement of a cluster's health. `flotilla status`, the console and the metric behind the alerts only gather a
-// `ClusterCondition`, each as cheaply as it can, and show the findings. No threshold and no severity belongs anywhere else.
-import { type flotillapb, metapb } from '@flotilla/protocol';
+// `ClusterCondition`, each as cheaply as it can, and show the findings. No threshold and no severity belongs outside this folder.
+import { metapb } from '@flotilla/protocol';
 import { boundedClient, clientText } from '@flotilla/runtime';
 import { describeDiskTrouble } from '../disk-trouble.ts';
 import { describeDownLinks } from '../down-links.ts';
 import { describeHotSpot } from '../hot-spot.ts';
-import type { LostMajority } from '../remote/lost-majority.ts';
 import { lossesSurvivedBy } from '../tolerance/replica-count.ts';
-import { type BackupCondition, backupFindings } from './backup-findings.ts';
+import { backupFindings } from './backup-findings.ts';
+import type { ClusterCondition, StoreCondition } from './cluster-condition.ts';
 import { damageFindings } from './damage-findings.ts';
 import { counted, type Finding, isProblem } from './finding.ts';
-import type { RegionTally } from './region-tally.ts';
 import { cutOffFinding, regionFindings, schedulerFindings, silentStoreFindings } from './silence-findings.ts';
-
-/** What is known of a store that has not been removed. */
-export interface StoreCondition {
-  readonly store: metapb.Store;
-  /** What the scheduler knows of the store. */
-  readonly info?: flotillapb.StoreInfo | undefined;
-  /** What the store says of itself; `undefined` if it does not answer. */
-  readonly answer:
-    | Pick<
-        flotillapb.StoreHistoryResponse,
-        'cpuShortage' | 'damage' | 'diskTrouble' | 'inconsistencies' | 'links' | 'lockWait' | 'overload'
-      >
-    | undefined;
-}
-
-/** The facts from which a cluster's health is judged. Those that are absent could not be found out. */
-export interface ClusterCondition {
-  /** Whether a node of the cluster has gathered the facts, and not a command. */
-  readonly isSeenByNode?: boolean | undefined;
-  /** Set if the scheduler does not answer, with `lostMajority` if the reason is that at most half of its members do. */
-  readonly silentScheduler?: { readonly address: string; readonly lostMajority?: LostMajority | undefined } | undefined;
-  readonly stores: readonly StoreCondition[];
-  readonly tally?: RegionTally | undefined;
-  readonly tolerance?:
-    | {
-        readonly mustStay: readonly { readonly storeId?: number | null | undefined }[];
-        readonly hasMajorities?: boolean | undefined;
-      }
-    | undefined;
-  readonly wantedReplicas?: number | undefined;
-  readonly backups?: BackupCondition | undefined;
-  /** Unix time in milliseconds. */
-  readonly nowMs: number;
-}
 
 /** Whether a cluster is well. */
 export interface Health {

@@ -1,7 +1,7 @@
 // The findings about what does not answer. Silence alone does not tell on which side the fault lies. So a command that gives a store up is
 // offered only if the scheduler, which speaks for a majority, answers and misses that store too.
 import { adviceWithoutMajority, describeLostMajority } from '../remote/lost-majority.ts';
-import type { ClusterCondition, StoreCondition } from './cluster-health.ts';
+import type { ClusterCondition, StoreCondition } from './cluster-condition.ts';
 import { counted, type Finding } from './finding.ts';
 
 /** A new leader of the scheduler calls every store silent. It has had a heartbeat of each healthy one after this time. */
