@@ -81,10 +81,14 @@ function indent(json: string): string {
 export function read(typed: string, format: ByteFormat): Uint8Array {
   if (format === 'hex') {
     const digits = typed.replace(/\s|^0x/g, '');
-    if (!/^([0-9a-f]{2})*$/i.test(digits)) throw new Error('Not an even number of hexadecimal digits');
+    if (!/^([0-9a-f]{2})*$/i.test(digits)) throw new Error('This is not an even number of hexadecimal digits.');
     return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
   }
-  if (format === 'json') JSON.parse(typed);
+  try {
+    if (format === 'json') JSON.parse(typed);
+  } catch (cause) {
+    throw new Error(`This value is not JSON: ${(cause as Error).message}.`, { cause });
+  }
   return encoder.encode(typed);
 }
 

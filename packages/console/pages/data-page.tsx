@@ -1,199 +1,135 @@
-import { useEffect, useState } from 'preact/hooks';
-import type { DataKinds, DataValue, PairView } from '../src/api/data.ts';
-import { useAnswer } from './answer.ts';
-import { type DataPlace, linkTo, placeOf } from './data-place.ts';
-import { EntryTable, PairTable, type Sorting } from './entry-table.tsx';
-import { FieldEditor } from './field-editor.tsx';
-import { EntryCount, FilterBar } from './filter-bar.tsx';
-import { IndexBar } from './index-bar.tsx';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { DataKinds, DataPage } from '../src/api/data.ts';
+import { go } from './address.ts';
+import { type DataPlace, placeOf } from './data-place.ts';
+import { useDataAddress } from './data-view.ts';
+import { FilterBar } from './filter-bar.tsx';
+import { IndexBar, useIndexes } from './index-bar.tsx';
 import { formatOfKeys, type KeyFormat, KeyFormatSelect, keyExamples } from './key-format.tsx';
-import { type KeyList, type KeySearch, useKeyList } from './key-list.ts';
+import { useKeyList } from './key-list.ts';
+import { KeyListing } from './key-listing.tsx';
 import { ElsewhereHint, KeySpaceBar } from './key-space-bar.tsx';
-import { Notice } from './notice.tsx';
 import type { PageProps } from './page.ts';
+import { linkToQueue } from './queue-place.ts';
+import { useRead } from './read.ts';
+import { SearchInput } from './search-input.tsx';
 import { Sizes } from './size-table.tsx';
-import { type EditOutcome, ValueEditor } from './value-editor.tsx';
+import { ChosenKey, ValueEditor } from './value-editor.tsx';
+import { ReadNotice } from './view.tsx';
 
-/** The page that lists raw keys and the keys of collections by prefix, and shows their values. */
+/** The page that lists raw keys and the entries of collections, and shows and changes their values. */
 export function DataBrowser({ rest }: PageProps) {
   const place = placeOf(rest);
-  const [round, setRound] = useState(0);
   const [isEmpty, setEmpty] = useState(false);
-  const browsing = { place, round, onChange: () => setRound(round + 1), onRawKeys: setEmpty };
+  const browsing = { place, onRawKeys: setEmpty };
   return (
-    <>
-      <KeySpaceBar collection={place.collection} isEmptyEntrance={rest === '' && isEmpty} round={round} />
+    <div class="data-page">
+      <KeySpaceBar collection={place.collection} isEmptyEntrance={rest === '' && isEmpty} />
       <Sizes />
-      {place.collection === undefined ? (
-        <KeyBrowser {...browsing} kinds={{}} />
-      ) : (
-        <CollectionBrowser key={place.collection} {...browsing} />
-      )}
-    </>
+      <div>
+        {place.collection === undefined ? (
+          <KeyBrowser {...browsing} kinds={{}} />
+        ) : (
+          <CollectionBrowser key={place.collection} {...browsing} />
+        )}
+      </div>
+    </div>
   );
 }
 
 interface KeyBrowserProps {
   readonly place: DataPlace;
-  /** Rises with each change. */
-  readonly round: number;
-  readonly onChange: () => void;
   /** Hears whether the raw keys are listed, and there is none. */
   readonly onRawKeys: (isEmpty: boolean) => void;
 }
 
 function CollectionBrowser(props: KeyBrowserProps) {
-  const kinds = useAnswer<DataKinds>('api/data/kinds', { in: props.place.collection }, props.round);
-  if (kinds === undefined) return <p class="soft">Asking the cluster …</p>;
-  // The list says why a collection cannot be read, and asks again.
-  return <KeyBrowser {...props} kinds={kinds instanceof Error ? {} : kinds} />;
+  const kinds = useRead<DataKinds>('api/data/kinds', { in: props.place.collection });
+  if (kinds.value === undefined) return <ReadNotice reading={kinds} what="the collection" />;
+  return <KeyBrowser {...props} kinds={kinds.value} />;
 }
 
-const allKeys = { typed: '', lookup: undefined, where: [], isReversed: false, column: undefined };
-
-function KeyBrowser({ kinds, place, round, onChange, onRawKeys }: KeyBrowserProps & { readonly kinds: DataKinds }) {
+function KeyBrowser({ kinds, place, onRawKeys }: KeyBrowserProps & { readonly kinds: DataKinds }) {
   const { collection, key: chosen } = place;
-  const [choices, setChoices] = useState<Partial<KeySearch>>({});
-  const search: KeySearch = { ...allKeys, collection, format: formatOfKeys(kinds), ...choices };
-  const choose = (more: Partial<KeySearch>): void => setChoices((before) => ({ ...before, ...more }));
-  const { format, lookup } = search;
-  const list = useKeyList(search, round);
-  const { page, failure } = list;
-  const isEditable = page?.isEditable ?? false;
-  const hasNoRawKeys = collection === undefined && page?.prefix === '' && page.pairs.length === 0;
+  const { linkToPlace, view } = useDataAddress();
+  const format = view.as ?? formatOfKeys(kinds);
+  const indexes = useIndexes(collection);
+  const isBuilding = indexes.value?.indexes.some(({ done, name }) => name === view.index && done !== undefined);
+  const list = useKeyList({ collection, format, isReady: !isBuilding, view });
+  const page = list.page.value;
+  // What may be changed is the same for all pages, and an open editor must not turn read-only while one loads.
+  const lastPage = useRef<DataPage | undefined>(undefined);
+  lastPage.current = page ?? lastPage.current;
+  const { isEditable = false, queue } = lastPage.current ?? {};
+  const isRawStart = collection === undefined && page !== undefined && view.cursor === undefined;
+  const hasNoRawKeys = isRawStart && list.prefix === '' && page.pairs.length === 0;
   useEffect(() => onRawKeys(hasNoRawKeys), [hasNoRawKeys]);
   const [isNew, setNew] = useState(false);
-  const [news, setNews] = useState('');
-  const done = (outcome: EditOutcome): void => {
-    setNew(false);
-    setNews(outcome === 'left' ? '' : `The key was ${outcome}.`);
-    if (chosen !== undefined) location.hash = linkTo({ collection });
-    if (outcome !== 'left') onChange();
+  useEffect(() => {
+    if (chosen !== undefined) setNew(false);
+  }, [chosen]);
+  const closeKey = (): void => go(linkToPlace({ collection }));
+  const openNew = (): void => {
+    if (chosen !== undefined) closeKey();
+    setNew(true);
   };
-  const editing = { collection, isEditable, onDone: done };
-  const isRawKeyMissing = collection === undefined && page?.prefix && page.pairs[0]?.key !== page.prefix;
+  const editing = { collection, isEditable };
   return (
     <>
-      {collection !== undefined && (
-        <IndexBar collection={collection} lookup={lookup} onChange={(next) => choose({ lookup: next })} />
+      {queue !== undefined && (
+        <p class="notice">
+          These are the internal records of a queue, so they are read-only. Its jobs can be changed on{' '}
+          <a href={linkToQueue({ queue })}>the page of the queue {queue}</a>.
+        </p>
       )}
-      <div class="controls">
-        <RangeFields search={search} onChange={choose} />
+      {collection !== undefined && <IndexBar reading={indexes} />}
+      <div class="controls range">
+        <RangeFields format={format} isCollection={collection !== undefined} />
         {isEditable && (
-          <button type="button" onClick={() => setNew(true)}>
+          <button type="button" onClick={openNew}>
             New key
           </button>
         )}
       </div>
-      {collection !== undefined && <FilterBar onChange={(where) => choose({ where })} />}
-      <Notice role="status" text={failure || news} />
-      {isRawKeyMissing && <ElsewhereHint name={page.prefix} />}
-      {isNew && <ValueEditor {...editing} pair={undefined} keyFormat={format} values={kinds.values} />}
-      {chosen !== undefined && !isNew && <ChosenKey key={`${chosen} ${round}`} {...editing} name={chosen} />}
-      {page === undefined && failure === '' && <p class="soft">Asking the cluster …</p>}
-      <Listing format={format} list={list} place={place} round={round} order={search} onOrder={choose} />
+      {collection !== undefined && <FilterBar />}
+      {isRawStart && list.prefix && page.pairs[0]?.key !== list.prefix && <ElsewhereHint name={list.prefix} />}
+      {isNew && <ValueEditor {...editing} keyFormat={format} values={kinds.values} onClose={() => setNew(false)} />}
+      {chosen !== undefined && <ChosenKey key={chosen} {...editing} name={chosen} onClose={closeKey} />}
+      {isBuilding ? (
+        <p class="notice" role="status">
+          The index {view.index} is still being built. Its entries appear here as soon as it is ready.
+        </p>
+      ) : (
+        <KeyListing {...{ format, isEditable, kinds, list, place }} />
+      )}
     </>
   );
 }
 
-interface RangeFieldsProps {
-  readonly search: KeySearch;
-  readonly onChange: (choice: Partial<KeySearch>) => void;
-}
-
-function RangeFields({ search: { collection, format, isReversed, lookup, typed }, onChange }: RangeFieldsProps) {
+function RangeFields({ format, isCollection }: { readonly format: KeyFormat; readonly isCollection: boolean }) {
+  const { select, view } = useDataAddress();
   return (
     <>
-      <label>
-        Keys that begin with
-        <input
-          type="search"
-          disabled={lookup !== undefined}
-          placeholder={keyExamples[format]}
-          value={typed}
-          onInput={(event) => onChange({ typed: event.currentTarget.value })}
-        />
-      </label>
-      <KeyFormatSelect
-        format={format}
-        hasTuples={collection !== undefined}
-        onChange={(next: KeyFormat) => onChange({ format: next })}
+      <SearchInput
+        label="Keys that begin with"
+        disabled={view.index !== undefined}
+        placeholder={keyExamples[format]}
+        value={view.index === undefined ? view.prefix : ''}
+        onInput={(prefix, options) => select({ prefix }, options)}
       />
-      {collection !== undefined && (
+      <KeyFormatSelect format={format} hasTuples={isCollection} onChange={(as) => select({ as })} />
+      {isCollection && (
         <label>
           Order
           <select
-            value={isReversed ? 'descending' : 'ascending'}
-            onChange={(event) => onChange({ isReversed: event.currentTarget.value === 'descending' })}
+            value={view.order}
+            onChange={(event) => select({ order: event.currentTarget.value as typeof view.order })}
           >
             <option value="ascending">ascending</option>
             <option value="descending">descending</option>
           </select>
         </label>
       )}
-    </>
-  );
-}
-
-interface ListingProps extends Pick<KeyBrowserProps, 'place' | 'round'>, Sorting {
-  readonly format: KeyFormat;
-  readonly list: KeyList;
-}
-
-function Listing({ format, list: { page, replace, showMore }, onOrder, order, place, round }: ListingProps) {
-  const [cell, setCell] = useState<{ readonly pair: PairView; readonly name: string } | undefined>(undefined);
-  if (page === undefined) return null;
-  const { hasMore, isEditable, pairs } = page;
-  const { collection } = place;
-  if (pairs.length === 0 && !hasMore) return <p class="soft">There are no such keys.</p>;
-  const table = { format, pairs, place };
-  const usualTypeOf = (name: string) =>
-    pairs.flatMap(({ fields = [] }) => fields).find((field) => field.name === name && field.type !== 'null')?.type;
-  return (
-    <>
-      {collection === undefined ? (
-        <PairTable {...table} />
-      ) : (
-        <>
-          <EntryCount page={page} round={round} />
-          <EntryTable {...table} order={order} onOrder={onOrder} onField={(pair, name) => setCell({ pair, name })} />
-        </>
-      )}
-      {hasMore && (
-        <button type="button" onClick={showMore}>
-          Show more
-        </button>
-      )}
-      {collection !== undefined && cell !== undefined && (
-        <FieldEditor
-          key={`${cell.pair.key} ${cell.name}`}
-          {...{ ...cell, collection, isEditable }}
-          usualType={usualTypeOf(cell.name) ?? 'string'}
-          onChange={(pair) => replace(cell.pair.key, pair)}
-          onClose={() => setCell((open) => (open === cell ? undefined : open))}
-        />
-      )}
-    </>
-  );
-}
-
-interface ChosenKeyProps {
-  readonly collection: string | undefined;
-  /** The key, as base64. */
-  readonly name: string;
-  readonly isEditable: boolean;
-  readonly onDone: (outcome: EditOutcome) => void;
-}
-
-function ChosenKey({ name, ...editing }: ChosenKeyProps) {
-  const answer = useAnswer<DataValue>('api/data/value', { in: editing.collection, key: name });
-  if (answer === undefined) return null;
-  if (answer instanceof Error) return <p class="notice">{answer.message}</p>;
-  if (answer.value !== null) return <ValueEditor {...editing} pair={{ ...answer, key: name, value: answer.value }} />;
-  return (
-    <>
-      <p class="notice">This key is gone.</p>
-      {editing.collection === undefined && <ElsewhereHint name={name} />}
     </>
   );
 }

@@ -1,11 +1,12 @@
-import { useState } from 'preact/hooks';
 import type { FieldView, PairView } from '../src/api/data.ts';
 import { visibleText } from '../src/visible-text.ts';
 import { fromBase64, labelOf, labelOfBeginning } from './byte-text.ts';
+import { useCellFocus } from './cell-focus.ts';
 import { Column } from './column.tsx';
-import { type DataPlace, linkTo } from './data-place.ts';
+import type { DataPlace } from './data-place.ts';
+import { type DataAddress, useDataAddress } from './data-view.ts';
+import { type Columns, titleOfField } from './entry-columns.tsx';
 import { type KeyFormat, nameOfKey } from './key-format.tsx';
-import type { KeySearch } from './key-list.ts';
 import { bytes, moment, span } from './quantity.ts';
 
 interface TableProps {
@@ -15,14 +16,17 @@ interface TableProps {
   readonly format: KeyFormat;
 }
 
-/** Documents that are used as maps have other names in each row. */
-const mostColumns = 50;
+const byKey = { sort: undefined, sortByValue: false };
+const byValue = { sort: undefined, sortByValue: true };
+const keyboardHint = <caption class="hidden-text">The arrow keys move within this table.</caption>;
 
 /** Lists raw keys with the beginnings of their values. */
 export function PairTable({ format, pairs, place }: TableProps) {
+  const { linkToPlace } = useDataAddress();
   return (
-    <div class="scroll">
-      <table class="pairs">
+    <div class="scroll raw-pairs">
+      <table class="pairs" {...useCellFocus()}>
+        {keyboardHint}
         <thead>
           <tr>
             <Column title="Key" />
@@ -33,7 +37,7 @@ export function PairTable({ format, pairs, place }: TableProps) {
         <tbody>
           {pairs.map((pair) => (
             <tr key={pair.key} class={pair.key === place.key ? 'chosen' : undefined}>
-              <KeyCell format={format} pair={pair} place={place} />
+              <KeyCell {...{ format, linkToPlace, pair, place }} />
               <td>{previewOf(pair)}</td>
               <td class="number">{bytes(pair.valueBytes)}</td>
             </tr>
@@ -44,117 +48,115 @@ export function PairTable({ format, pairs, place }: TableProps) {
   );
 }
 
-type Order = Pick<KeySearch, 'column' | 'isReversed'>;
-
-/** The order of a table, and who hears of another one. */
-export interface Sorting {
-  readonly order: Order;
-  readonly onOrder: (order: Order) => void;
-}
-
-interface EntryTableProps extends TableProps, Sorting {
+interface EntryTableProps extends TableProps {
+  readonly columns: Columns;
+  /** Whether the cluster can sort by anything but the key. */
+  readonly canSort: boolean;
   readonly onField: (pair: PairView, name: string) => void;
 }
 
 /** Lists the entries of a collection, with a column for each field of its documents. */
-export function EntryTable({ format, onField, onOrder, order, pairs, place }: EntryTableProps) {
-  const allNames = [...new Set(pairs.flatMap(({ fields = [] }) => fields.map(({ name }) => name)))];
-  const [hidden, setHidden] = useState<readonly string[]>([]);
-  const columns = allNames.slice(0, mostColumns);
-  const names = columns.filter((name) => !hidden.includes(name));
-  const hasValues = columns.length === 0 || (names.length === 0 && pairs.some(({ fields }) => fields === undefined));
+export function EntryTable({ canSort, columns, format, onField, pairs, place }: EntryTableProps) {
+  const address = useDataAddress();
+  const { linkToPlace, view } = address;
+  const names = columns.shown;
+  const hasFields = columns.all.length > 0;
+  const hasValues = !hasFields || (names.length === 0 && pairs.some(({ fields }) => fields === undefined));
   const hasExpiry = pairs.some(({ expiresAtMs }) => expiresAtMs !== undefined);
+  // An index with `each` may list an entry once for each element.
+  const seen = new Map<string, number>();
+  const identityOf = ({ key }: PairView): string => `${key} ${seen.set(key, (seen.get(key) ?? 0) + 1).get(key)}`;
   return (
-    <>
-      {columns.length > 1 && <ColumnChoice names={columns} hidden={hidden} onChange={setHidden} />}
-      {allNames.length > columns.length && (
-        <p class="soft">Only the first {mostColumns} fields have a column. A key opens its whole value.</p>
-      )}
-      <div class="scroll entries">
-        <table>
-          <thead>
-            <tr>
-              <Column title="Key" />
-              {names.map((name) => (
-                <FieldColumn key={name} name={name} order={order} onOrder={onOrder} />
-              ))}
-              {hasValues && <Column title="Value" />}
-              {hasExpiry && <Column title="Expires" />}
-              <Column title="Size" kind="number" />
-            </tr>
-          </thead>
-          <tbody>
-            {pairs.map((pair, at) => (
-              // An index with `each` lists an entry once for each element.
-              <tr key={`${at} ${pair.key}`} class={pair.key === place.key ? 'chosen' : undefined}>
-                <KeyCell format={format} pair={pair} place={place} />
-                {pair.fields === undefined || columns.length === 0 ? (
-                  <td class="value" colSpan={names.length || 1}>
-                    <span>{previewOf(pair)}</span>
-                  </td>
-                ) : (
-                  <>
-                    {names.map((name) => (
-                      <FieldCell
-                        key={name}
-                        field={pair.fields?.find((each) => each.name === name)}
-                        name={name}
-                        onOpen={() => onField(pair, name)}
-                      />
-                    ))}
-                    {hasValues && <td />}
-                  </>
-                )}
-                {hasExpiry && <ExpiryCell atMs={pair.expiresAtMs} />}
-                <td class="number fact">{bytes(pair.valueBytes)}</td>
-              </tr>
+    <div class="scroll entries">
+      <table {...useCellFocus()}>
+        {keyboardHint}
+        <thead>
+          <tr>
+            <SortColumn title="Key" by={byKey} address={address} isEnabled={view.index === undefined} />
+            {names.map((name) => (
+              <SortColumn
+                key={name}
+                title={titleOfField(name)}
+                by={{ ...byKey, sort: name }}
+                address={address}
+                isEnabled={canSort}
+              />
             ))}
-          </tbody>
-        </table>
-      </div>
-    </>
+            {hasValues && <SortColumn title="Value" by={byValue} address={address} isEnabled={canSort} />}
+            {hasExpiry && <Column title="Expires" />}
+            <Column title="Size" kind="number" />
+          </tr>
+        </thead>
+        <tbody>
+          {pairs.map((pair) => (
+            <tr key={identityOf(pair)} class={pair.key === place.key ? 'chosen' : undefined}>
+              <KeyCell {...{ format, linkToPlace, pair, place }} />
+              {pair.fields === undefined || !hasFields ? (
+                <td class="value" colSpan={names.length || 1}>
+                  <span>{previewOf(pair)}</span>
+                </td>
+              ) : (
+                <>
+                  {names.map((name) => (
+                    <FieldCell
+                      key={name}
+                      field={pair.fields?.find((each) => each.name === name)}
+                      name={name}
+                      onOpen={() => onField(pair, name)}
+                    />
+                  ))}
+                  {hasValues && <td />}
+                </>
+              )}
+              {hasExpiry && <ExpiryCell atMs={pair.expiresAtMs} />}
+              <td class="number fact">{bytes(pair.valueBytes)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
   );
 }
 
-/** A click sorts by the field, a second one downwards, and a third one ends the sorting. */
-function FieldColumn({ name, onOrder, order: { column, isReversed } }: Sorting & { readonly name: string }) {
-  const isSorted = column === name;
-  const next = { column: isSorted && isReversed ? undefined : name, isReversed: isSorted && !isReversed };
+interface SortColumnProps {
+  readonly title: string;
+  readonly by: Pick<DataAddress['view'], 'sort' | 'sortByValue'>;
+  readonly address: DataAddress;
+  readonly isEnabled: boolean;
+}
+
+/** A click sorts by the column, a second one downwards, and a third one by the keys again. */
+function SortColumn({ address: { select, view }, by, isEnabled, title }: SortColumnProps) {
+  const isSorted = isEnabled && view.sort === by.sort && view.sortByValue === by.sortByValue;
+  const sort = (): void => {
+    if (!isSorted) select({ ...by, order: 'ascending' });
+    else select(view.order === 'ascending' ? { order: 'descending' } : { ...byKey, order: 'ascending' });
+  };
   return (
-    <th scope="col" class="field" aria-sort={isSorted ? (isReversed ? 'descending' : 'ascending') : undefined}>
-      <button type="button" title="Sort by this field" onClick={() => onOrder(next)}>
-        {visibleText(name) || '""'}
+    <th scope="col" class="field" aria-sort={isSorted ? view.order : undefined}>
+      <button
+        type="button"
+        tabIndex={-1}
+        title={isEnabled ? 'Sort by this column' : undefined}
+        aria-disabled={!isEnabled}
+        onClick={() => isEnabled && sort()}
+      >
+        {title}
       </button>
     </th>
   );
 }
 
-interface ColumnChoiceProps {
-  readonly names: readonly string[];
-  readonly hidden: readonly string[];
-  readonly onChange: (hidden: readonly string[]) => void;
+interface KeyCellProps extends Omit<TableProps, 'pairs'>, Pick<DataAddress, 'linkToPlace'> {
+  readonly pair: PairView;
 }
 
-function ColumnChoice({ hidden, names, onChange }: ColumnChoiceProps) {
-  const toggle = (name: string): void =>
-    onChange(hidden.includes(name) ? hidden.filter((each) => each !== name) : [...hidden, name]);
-  return (
-    <details class="columns soft">
-      <summary>Columns{hidden.length > 0 && `, ${hidden.length} hidden`}</summary>
-      {names.map((name) => (
-        <label key={name}>
-          <input type="checkbox" checked={!hidden.includes(name)} onChange={() => toggle(name)} />
-          {visibleText(name) || '""'}
-        </label>
-      ))}
-    </details>
-  );
-}
-
-function KeyCell({ format, pair, place }: Omit<TableProps, 'pairs'> & { readonly pair: PairView }) {
+function KeyCell({ format, linkToPlace, pair, place }: KeyCellProps) {
   return (
     <th scope="row">
-      <a href={linkTo({ collection: place.collection, key: pair.key })}>{visibleText(nameOfKey(pair, format))}</a>
+      <a href={linkToPlace({ collection: place.collection, key: pair.key })} tabIndex={-1} data-key={pair.key}>
+        {visibleText(nameOfKey(pair, format))}
+      </a>
       {format === 'tuple' && pair.tuple === undefined && <span class="work"> no tuple</span>}
     </th>
   );
@@ -169,7 +171,13 @@ interface FieldCellProps {
 function FieldCell({ field, name, onOpen }: FieldCellProps) {
   return (
     <td class={`field of-${field?.type ?? 'none'}${field?.type === 'string' ? shapeOf(field.text) : ''}`}>
-      <button type="button" title={field?.text} aria-label={field ? undefined : `no ${name}`} onClick={onOpen}>
+      <button
+        type="button"
+        tabIndex={-1}
+        title={field?.text}
+        aria-label={field ? undefined : `no ${name}`}
+        onClick={onOpen}
+      >
         <span>{field?.text}</span>
       </button>
     </td>

@@ -1,128 +1,175 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
-import type { DataValue, FieldChange, FieldChanged, FieldText, FieldType, PairView } from '../src/api/data.ts';
+import type { ComponentChildren } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { DataValue, FieldChange, FieldText, FieldType, PairView } from '../src/api/data.ts';
 import { visibleText } from '../src/visible-text.ts';
-import { useAnswer } from './answer.ts';
+import { useChange } from './change.ts';
+import { ChangeDialog } from './change-controls.tsx';
+import { titleOfField } from './entry-columns.tsx';
 import { nameOfKey } from './key-format.tsx';
-import { Notice } from './notice.tsx';
+import { useRead } from './read.ts';
 import { post } from './request.ts';
+import { PresentText } from './value-draft.tsx';
+import { ReadNotice } from './view.tsx';
 
-interface FieldEditorProps {
-  readonly collection: string;
+/** A cell of the table. */
+export interface OpenedField {
   readonly pair: PairView;
   readonly name: string;
   /** The type that the field has in other rows, for a row that lacks it. */
   readonly usualType: FieldType;
+}
+
+interface FieldEditorProps extends OpenedField {
+  readonly collection: string;
   readonly isEditable: boolean;
-  /** Gets the entry as it is after the change. */
-  readonly onChange: (pair: PairView | null) => void;
   readonly onClose: () => void;
 }
 
 /** Shows one field of a document whole, as it is now, and changes that field alone. */
-export function FieldEditor({ collection, isEditable, name, onChange, onClose, pair, usualType }: FieldEditorProps) {
-  const dialog = useRef<HTMLDialogElement>(null);
-  const answer = useAnswer<DataValue>('api/data/value', { in: collection, key: pair.key });
-  // The dialog opens with its form, so that the keyboard's focus goes there.
-  useEffect(() => {
-    if (answer !== undefined) dialog.current?.showModal();
-  }, [answer]);
-  if (answer === undefined) return null;
-  const close = (): void => dialog.current?.close();
-  const { fields, structured } = answer instanceof Error ? ({} as Partial<DataValue>) : answer;
-  const before = fields?.find((field) => field.name === name) ?? null;
-  const save = async (field: FieldText | null): Promise<void> => {
-    const change: FieldChange = { in: collection, key: pair.key, name, before, field };
-    onChange((await post<FieldChanged>('api/data/field', change)).pair);
-    close();
-  };
+export function FieldEditor(props: FieldEditorProps) {
+  const { collection, isEditable, name, onClose, pair } = props;
+  const entry = useRead<DataValue>('api/data/value', { in: collection, key: pair.key });
+  // The form stays when the entry goes, and so does its draft.
+  const hadFields = useRef(false);
+  hadFields.current ||= entry.value?.fields !== undefined;
+  if (entry.value !== undefined && hadFields.current && isEditable) return <FieldForm {...props} entry={entry.value} />;
+  const field = entry.value && fieldOf(entry.value, name);
   return (
-    <dialog class="question editor" ref={dialog} onClose={onClose} aria-labelledby="field-title">
-      <h2 id="field-title">{visibleText(name) || '""'}</h2>
-      <p class="soft">
-        {before === null && fields !== undefined ? 'is missing in' : 'of'} {visibleText(nameOfKey(pair))}
-      </p>
-      {fields === undefined ? (
-        <>
-          <p class="notice">{answer instanceof Error ? answer.message : 'This entry is gone, or has no fields now.'}</p>
-          <button type="button" onClick={close}>
-            Close
-          </button>
-        </>
-      ) : (
-        <FieldForm
-          {...{ before, isEditable, usualType }}
-          isStructured={structured !== undefined}
-          onSave={save}
-          onClose={close}
-        />
-      )}
+    <FieldDialog title={titleOfField(name)} onClose={onClose}>
+      <Owner pair={pair} isMissing={field === null} />
+      <ReadNotice reading={entry} what="the field" />
+      {entry.value !== undefined && field === undefined && <p class="notice">{goneText}</p>}
+      {field && <FieldInput field={field} isEditable={false} onInput={() => {}} />}
+      {field && <p class="soft">Type: {field.type}</p>}
+    </FieldDialog>
+  );
+}
+
+const goneText = 'This entry is gone, or has no fields now.';
+
+/** `null` for a missing field, and `undefined` if there is no document. */
+function fieldOf({ fields }: DataValue, name: string): FieldText | null | undefined {
+  return fields && (fields.find((field) => field.name === name) ?? null);
+}
+
+function Owner({ isMissing, pair }: { readonly isMissing: boolean; readonly pair: PairView }) {
+  return (
+    <p class="soft">
+      {isMissing ? 'is missing in' : 'of'} {visibleText(nameOfKey(pair))}
+    </p>
+  );
+}
+
+interface FieldDialogProps {
+  readonly title: string;
+  readonly onClose: () => void;
+  readonly children: ComponentChildren;
+}
+
+/** The dialog while there is nothing to change. */
+function FieldDialog({ children, onClose, title }: FieldDialogProps) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  return (
+    <dialog class="question" ref={dialog} onClose={onClose} aria-label={title}>
+      <h2>{title}</h2>
+      <div class="editor">{children}</div>
+      <button type="button" onClick={() => dialog.current?.close()}>
+        Close
+      </button>
     </dialog>
   );
 }
 
-interface FieldFormProps extends Pick<FieldEditorProps, 'isEditable' | 'usualType' | 'onClose'> {
-  readonly before: FieldText | null;
-  readonly isStructured: boolean;
-  readonly onSave: (field: FieldText | null) => Promise<void>;
-}
-
-function FieldForm({ before, isEditable, isStructured, onClose, onSave, usualType }: FieldFormProps) {
+/** A write holds only for the field as it was last shown: at first in the form, and after a change by somebody else below it. */
+function FieldForm({
+  collection,
+  entry,
+  name,
+  onClose,
+  pair,
+  usualType,
+}: FieldEditorProps & { readonly entry: DataValue }) {
+  const isStructured = entry.structured !== undefined;
+  const [first] = useState(fieldOf(entry, name));
   const [field, setField] = useState(
-    before ?? asType('', (usualType === 'date' || usualType === 'bigint') && !isStructured ? 'string' : usualType),
+    first ?? asType('', (usualType === 'date' || usualType === 'bigint') && !isStructured ? 'string' : usualType),
   );
   const [isRemoved, setRemoved] = useState(false);
-  const [failure, setFailure] = useState('');
-  const [isSaving, setSaving] = useState(false);
-  const submit = (event: Event): void => {
-    event.preventDefault();
-    if (!isEditable || isSaving) return;
-    setSaving(true);
-    onSave(isRemoved ? null : field).catch((error: Error) => {
-      setFailure(error.message);
-      setSaving(false);
-    });
-  };
+  const save = useChange({
+    send: (change: FieldChange) => post('api/data/field', change),
+    done: (_, change) => `The field was ${change.field === null ? 'removed' : 'written'}.`,
+    onDone: onClose,
+  });
+  // A change reads the entry again before it ends, and its own effect is not that of somebody else.
+  const shown = useRef(first);
+  if (!save.isUnderWay) shown.current = fieldOf(entry, name);
+  const now = shown.current;
+  const submit = (): void =>
+    save.start({ in: collection, key: pair.key, name, before: now ?? null, field: isRemoved ? null : field });
   const choose = (choice: string): void => {
     setRemoved(choice === '');
     if (choice !== '') setField(asType(field.type === 'null' ? '' : field.text, choice as FieldType));
   };
   return (
-    <form onSubmit={submit}>
-      {!isRemoved && (
-        <FieldInput field={field} isEditable={isEditable} onInput={(text) => setField({ type: field.type, text })} />
-      )}
-      <div class="controls">
-        <label>
-          Type
-          <select
-            disabled={!isEditable}
-            value={isRemoved ? '' : field.type}
-            onChange={(event) => choose(event.currentTarget.value)}
-          >
-            <option value="string">string</option>
-            <option value="number">number</option>
-            {isStructured && <option value="bigint">bigint</option>}
-            <option value="boolean">boolean</option>
-            {isStructured && <option value="date">date</option>}
-            <option value="null">null</option>
-            <option value="other">{isStructured ? 'any value, as Node prints it' : 'any JSON'}</option>
-            {before !== null && <option value="">none: remove the field</option>}
-          </select>
-        </label>
-      </div>
-      <Notice role="alert" text={failure} />
-      {isEditable && <p class="soft">Applications see the change at once, and there is no way back.</p>}
-      <div class="controls">
-        <button type="button" onClick={onClose}>
-          {isEditable ? 'Cancel' : 'Close'}
-        </button>
-        {isEditable && (
-          <button type="submit" class="danger">
-            {isRemoved ? 'Remove the field' : 'Write the field'}
-          </button>
+    <ChangeDialog
+      change={save}
+      title={titleOfField(name)}
+      confirm={isRemoved ? 'Remove the field' : 'Write the field'}
+      onConfirm={submit}
+      onClose={onClose}
+    >
+      <form
+        class="editor"
+        onSubmit={(event) => {
+          event.preventDefault();
+          submit();
+        }}
+      >
+        <Owner pair={pair} isMissing={first === null} />
+        {!isRemoved && (
+          <FieldInput
+            field={field}
+            isEditable={!save.isUnderWay}
+            onInput={(text) => setField({ type: field.type, text })}
+          />
         )}
-      </div>
-    </form>
+        <div class="controls">
+          <label>
+            Type
+            <select
+              disabled={save.isUnderWay}
+              value={isRemoved ? '' : field.type}
+              onChange={(event) => choose(event.currentTarget.value)}
+            >
+              <option value="string">string</option>
+              <option value="number">number</option>
+              {isStructured && <option value="bigint">bigint</option>}
+              <option value="boolean">boolean</option>
+              {isStructured && <option value="date">date</option>}
+              <option value="null">null</option>
+              <option value="other">{isStructured ? 'any value, as Node prints it' : 'any JSON'}</option>
+              {first !== null && <option value="">none: remove the field</option>}
+            </select>
+          </label>
+        </div>
+        {now === undefined && <p class="notice">{goneText}</p>}
+        {now === null && first !== null && (
+          <p class="notice">The field is missing now. Your draft would add it again.</p>
+        )}
+        {now && (now.text !== first?.text || now.type !== first.type) && (
+          <>
+            <PresentText text={now.text} />
+            <p class="soft">
+              Your draft is kept above, and writing it replaces this {now.type === 'other' ? 'value' : now.type}.
+            </p>
+          </>
+        )}
+        <p class="soft">Applications see the change at once, and there is no way back.</p>
+        {/* Enter submits a form of several fields only if it has such a button. */}
+        <button type="submit" hidden />
+      </form>
+    </ChangeDialog>
   );
 }
 

@@ -1,25 +1,31 @@
 import { useState } from 'preact/hooks';
-import type { DataCount } from '../src/api/data.ts';
-import { useAnswer } from './answer.ts';
-import type { KeyList } from './key-list.ts';
+import { useDataAddress } from './data-view.ts';
 
-/** Takes the conditions that entries have to meet. There is always an empty field for one more. */
-export function FilterBar({ onChange }: { readonly onChange: (where: readonly string[]) => void }) {
-  const [drafts, setDrafts] = useState<readonly string[]>(['']);
-  const apply = (texts: readonly string[]): void => {
-    const where = texts.filter((text) => text.trim() !== '');
-    setDrafts([...where, '']);
-    onChange(where);
+/** The text of a field, and the condition that it has put into the address; empty if none. */
+interface Row {
+  readonly draft: string;
+  readonly inForce: string;
+}
+
+/** Takes the conditions that entries have to meet. There is always an empty field for one more, and emptying a field lifts its condition. */
+export function FilterBar() {
+  const { select, view } = useDataAddress();
+  const [typed, setTyped] = useState(rowsOf(view.where));
+  // Back and a link change the conditions from outside.
+  const rows = JSON.stringify(whereOf(typed)) === JSON.stringify(view.where) ? typed : rowsOf(view.where);
+  const show = (next: readonly Row[]): void => {
+    setTyped(next);
+    if (JSON.stringify(whereOf(next)) !== JSON.stringify(view.where)) select({ where: whereOf(next) });
   };
   return (
     <form
       class="controls filter"
       onSubmit={(event) => {
         event.preventDefault();
-        apply(drafts);
+        show(rowsOf(rows.map(({ draft }) => draft).filter((text) => text.trim() !== '')));
       }}
     >
-      {drafts.map((draft, at) => (
+      {rows.map(({ draft, inForce }, at) => (
         <label key={at}>
           {at === 0 ? 'Where' : 'and'}
           <input
@@ -28,40 +34,29 @@ export function FilterBar({ onChange }: { readonly onChange: (where: readonly st
             spellcheck={false}
             placeholder={at === 0 ? "total>=100, or { tags: has('new') }" : 'status=open'}
             value={draft}
-            onInput={(event) => setDrafts(drafts.with(at, event.currentTarget.value))}
+            onInput={({ currentTarget: { value } }) =>
+              show(rows.with(at, { draft: value, inForce: value.trim() === '' ? '' : inForce }))
+            }
           />
         </label>
       ))}
       <button type="submit">Filter</button>
-      {drafts.length > 1 && (
-        <button type="button" onClick={() => apply([])}>
+      {rows.length > 1 && (
+        <button type="button" onClick={() => show(rowsOf([]))}>
           Clear
         </button>
+      )}
+      {rows.some(({ draft, inForce }) => inForce !== '' && draft !== inForce) && (
+        <span class="soft">The list still has the former condition.</span>
       )}
     </form>
   );
 }
 
-/** Says how many entries are selected. The nodes count only when the list does not hold them all. */
-export function EntryCount({ page, round }: { readonly page: NonNullable<KeyList['page']>; readonly round: number }) {
-  const { length } = page.pairs;
-  if (length === 0) return null;
-  const ofAll =
-    page.total === undefined ? <Total query={page.query} round={round} /> : `of ${numeral(page.total)} entries`;
-  return (
-    <p class="soft entry-count" role="status">
-      {numeral(length)} {page.hasMore ? ofAll : length === 1 ? 'entry' : 'entries'}
-    </p>
-  );
+function rowsOf(where: readonly string[]): readonly Row[] {
+  return [...where, ''].map((text) => ({ draft: text, inForce: text }));
 }
 
-function Total({ query, round }: { readonly query: Record<string, string | undefined>; readonly round: number }) {
-  const answer = useAnswer<DataCount>('api/data/count', query, round);
-  if (answer === undefined) return <>entries, and more are being counted …</>;
-  if (answer instanceof Error) return <>entries, and more that cannot be counted: {answer.message}</>;
-  return <>of {numeral(answer.count)} entries</>;
-}
-
-function numeral(count: number): string {
-  return count.toLocaleString('en-US');
+function whereOf(rows: readonly Row[]): string[] {
+  return rows.map(({ inForce }) => inForce).filter((text) => text !== '');
 }

@@ -1,35 +1,38 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { DataIndexes } from '../src/api/data.ts';
-import { useAnswer } from './answer.ts';
-import type { Lookup } from './key-list.ts';
-
-interface IndexBarProps {
-  readonly collection: string;
-  /** `undefined` while the keys are listed in their own order. */
-  readonly lookup: Lookup | undefined;
-  readonly onChange: (lookup: Lookup | undefined) => void;
-}
+import { useDataAddress } from './data-view.ts';
+import { whole } from './quantity.ts';
+import { useRead } from './read.ts';
+import type { Reading } from './reading.ts';
+import { SearchInput } from './search-input.tsx';
+import { ReadNotice } from './view.tsx';
 
 /** The pause between looks at a build. */
 const buildPollMs = 2_000;
 
+/** Reads the indexes of a collection, and follows their builds. Raw keys have none. */
+export function useIndexes(collection: string | undefined): Reading<DataIndexes> {
+  const [isBuilding, setBuilding] = useState(false);
+  const options = { isEnabled: collection !== undefined, everyMs: isBuilding ? buildPollMs : undefined };
+  const reading = useRead<DataIndexes>('api/data/indexes', { in: collection }, options);
+  const hasBuild = reading.value?.indexes.some(({ done }) => done !== undefined) ?? false;
+  useEffect(() => setBuilding(hasBuild), [hasBuild]);
+  return reading;
+}
+
 /** Lists the indexes of a collection, and takes the fields to look up in one of them. */
-export function IndexBar({ collection, lookup, onChange }: IndexBarProps) {
-  const [round, setRound] = useState(0);
-  const answer = useAnswer<DataIndexes>('api/data/indexes', { in: collection }, round);
-  const indexes = answer === undefined || answer instanceof Error ? [] : answer.indexes;
-  useEffect(() => {
-    if (indexes.every(({ done }) => done === undefined)) return undefined;
-    const timer = setTimeout(() => setRound(round + 1), buildPollMs);
-    return () => clearTimeout(timer);
-  }, [answer]);
-  if (answer instanceof Error) return <p class="soft">The indexes cannot be listed: {answer.message}</p>;
-  if (indexes.length === 0) return null;
-  const chosen = indexes.find(({ name }) => name === lookup?.index);
-  const choose = (name: string): void => onChange(name === '' ? undefined : { index: name, fields: [] });
+export function IndexBar({ reading }: { readonly reading: Reading<DataIndexes> }) {
+  const { select, view } = useDataAddress();
+  if (reading.value === undefined) return reading.error ? <ReadNotice reading={reading} what="the indexes" /> : null;
+  const { indexes } = reading.value;
+  if (indexes.length === 0 && view.index === undefined) return null;
+  const chosen = indexes.find(({ name }) => name === view.index);
+  const summary = `Indexes: ${indexes.map(describe).join('; ') || 'none'}`;
   return (
     <>
-      <p class="soft">Indexes: {indexes.map(describe).join('; ')}</p>
+      <p class="soft indexes" title={summary}>
+        {summary}
+      </p>
       {indexes
         .flatMap(({ warnings = [] }) => warnings)
         .map((text) => (
@@ -40,37 +43,39 @@ export function IndexBar({ collection, lookup, onChange }: IndexBarProps) {
       <div class="controls">
         <label>
           Look up by
-          <select value={lookup?.index ?? ''} onChange={(event) => choose(event.currentTarget.value)}>
+          <select
+            value={view.index ?? ''}
+            onChange={({ currentTarget: { value } }) => select({ index: value || undefined, lookup: [] })}
+          >
             <option value="">the key</option>
             {indexes.map(({ done, name }) => (
               <option key={name} value={name} disabled={done !== undefined}>
                 index {name}
+                {done !== undefined && ' (being built)'}
               </option>
             ))}
+            {view.index !== undefined && chosen === undefined && (
+              <option value={view.index}>index {view.index} (unknown)</option>
+            )}
           </select>
         </label>
-        {lookup !== undefined &&
-          chosen?.on.map((path, at) => (
-            <label key={`${chosen.name} ${path}`}>
-              {path}
-              <input
-                type="search"
-                placeholder='text, 7, "7", Date(2024-05-01)'
-                disabled={at > lookup.fields.length}
-                value={lookup.fields[at] ?? ''}
-                onInput={({ currentTarget: { value } }) =>
-                  onChange({ ...lookup, fields: withField(lookup.fields, at, value) })
-                }
-              />
-            </label>
-          ))}
+        {chosen?.on.map((path, at) => (
+          <SearchInput
+            key={`${chosen.name} ${path}`}
+            label={path}
+            placeholder="as the table shows it"
+            disabled={at > view.lookup.length}
+            value={view.lookup[at] ?? ''}
+            onInput={(text, options) => select({ lookup: withField(view.lookup, at, text) }, options)}
+          />
+        ))}
       </div>
     </>
   );
 }
 
 function describe({ done, name, text, unique }: DataIndexes['indexes'][number]): string {
-  const notes = [...(unique ? ['unique'] : []), ...(done === undefined ? [] : [`building, ${done} keys read`])];
+  const notes = [...(unique ? ['unique'] : []), ...(done === undefined ? [] : [`building, ${whole(done)} keys read`])];
   return `${name} on ${text}${notes.length === 0 ? '' : ` (${notes.join(', ')})`}`;
 }
 

@@ -1,6 +1,8 @@
 import type { DataKinds, DataTuple, EntryFacts } from '../src/api/data.ts';
 import { fromBase64, hexOf, labelOf, read, toBase64 } from './byte-text.ts';
-import { get } from './request.ts';
+import { useRead } from './read.ts';
+import { type Reading, readingOf } from './reading.ts';
+import { RequestError } from './request.ts';
 
 /** A format in which keys are typed. */
 export type KeyFormat = 'text' | 'hex' | 'tuple';
@@ -13,10 +15,24 @@ export function formatOfKeys({ keys = 'text' }: DataKinds): KeyFormat {
   return keys === 'bytes' ? 'hex' : keys;
 }
 
-/** A typed key as base64. The node encodes tuples, as it does for programs. Rejects with what is wrong with the input. */
-export async function keyOfTyped(typed: string, format: KeyFormat): Promise<string> {
-  if (format !== 'tuple') return toBase64(read(typed, format));
-  return (await get<DataTuple>('api/data/tuple', { text: typed })).key;
+/** A key as it was typed. */
+export interface TypedKey {
+  readonly typed: string;
+  readonly format: KeyFormat;
+}
+
+/** A typed key as base64. The node encodes tuples, as it does for programs. Bad input makes the reading fail. */
+export function useTypedKey({ format, typed }: TypedKey, isEnabled = true): Reading<string> {
+  const isTuple = format === 'tuple' && typed.trim() !== '';
+  const tuple = useRead<DataTuple>('api/data/tuple', { text: typed }, { isEnabled: isEnabled && isTuple });
+  if (isTuple) return { ...tuple, value: tuple.value?.key };
+  try {
+    const value = format === 'tuple' ? '' : toBase64(read(typed, format));
+    return readingOf({ value, error: undefined, atMs: 0 }, false);
+  } catch (error) {
+    const refusal = new RequestError((error as Error).message, 400);
+    return readingOf<string>({ value: undefined, error: refusal, atMs: 0 }, false);
+  }
 }
 
 /** A key, given as base64, as people read it. Where keys are typed as hex, it is shown so. */
@@ -43,11 +59,6 @@ export function KeyFormatSelect({ format, hasTuples, onChange }: KeyFormatSelect
       </select>
     </label>
   );
-}
-
-interface TypedKey {
-  readonly typed: string;
-  readonly format: KeyFormat;
 }
 
 interface KeyFieldProps {

@@ -1,104 +1,100 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { DataPage, PairView } from '../src/api/data.ts';
-import { type KeyFormat, keyOfTyped } from './key-format.tsx';
-import { get, RequestError } from './request.ts';
+import type { DataCount, DataPage } from '../src/api/data.ts';
+import { pairsOfPage } from '../src/page-size.ts';
+import type { ListView } from './data-view.ts';
+import { type KeyFormat, useTypedKey } from './key-format.tsx';
+import { useRead } from './read.ts';
+import type { Reading } from './reading.ts';
+import type { Query, RequestError } from './request.ts';
 
-/** The keys with a prefix, as far as they have been read. */
+/** One page of the keys that a view selects. */
 export interface KeyList {
-  /** Undefined until the first answer. `query` is what selects the keys. */
-  readonly page: (DataPage & { readonly prefix: string; readonly query: Query }) | undefined;
-  /** Why the keys cannot be read, or why they may not be those that were meant. */
-  readonly failure: string;
-  showMore(): void;
-  /** Shows a changed entry in its place, or takes it out for `null`. */
-  replace(key: string, pair: PairView | null): void;
+  readonly page: Reading<DataPage>;
+  /** The beginning of the keys, as base64. */
+  readonly prefix: string | undefined;
+  readonly total: Total;
 }
 
-type Query = Readonly<Record<string, string | undefined>>;
+/** The number of all selected entries of a collection. */
+export interface Total {
+  readonly count: number | undefined;
+  /** Why there is no count. */
+  readonly error: RequestError | undefined;
+  readonly countAgain: () => void;
+}
 
-/** Which keys are listed. Raw keys have only a prefix. */
+/** Which keys are listed. Raw keys have only a prefix and a cursor. */
 export interface KeySearch {
   readonly collection: string | undefined;
-  /** The prefix, which a lookup overrides. */
-  readonly typed: string;
+  readonly view: ListView;
   readonly format: KeyFormat;
-  readonly lookup: Lookup | undefined;
-  readonly where: readonly string[];
-  readonly isReversed: boolean;
-  /** The name of the field by which the entries are sorted. */
-  readonly column: string | undefined;
-}
-
-/** A search in an index of a collection. */
-export interface Lookup {
-  readonly index: string;
-  /** The first fields of the index, as they were typed. */
-  readonly fields: readonly string[];
+  /** False while the index of the view is being built. */
+  readonly isReady: boolean;
 }
 
 /** The pause in typing after which a search begins. */
 const typingMs = 150;
-/** The delay before a failed read is retried: a region elects a new leader within seconds. */
-const retryMs = 3_000;
 
-/** Lists the keys of a search, anew for each `round`. A late answer to an earlier search is dropped. */
-export function useKeyList(
-  { collection, column, format, isReversed, lookup, typed, where }: KeySearch,
-  round: number,
-): KeyList {
-  const [list, setList] = useState<Omit<KeyList, 'replace'>>({ page: undefined, failure: '', showMore: () => {} });
+/** Reads the page that a view names. */
+export function useKeyList({ collection, format, isReady, view }: KeySearch): KeyList {
+  const { cursor, index, lookup, order, sort, sortByValue, where } = view;
+  const isAsked = useIsSettled(JSON.stringify([view.prefix, lookup])) && isReady;
+  const key = useTypedKey({ typed: index === undefined ? view.prefix : '', format }, isAsked);
+  const prefix = key.value;
+  const isSorted = collection !== undefined && (sort !== undefined || sortByValue);
+  const offset = cursor === undefined ? (view.page - 1) * pairsOfPage : undefined;
+  const selection = {
+    in: collection,
+    ...(index === undefined ? { prefix } : { index, fields: JSON.stringify(lookup) }),
+    where: where.length === 0 ? undefined : JSON.stringify(where),
+  };
+  const ofCollection = {
+    ...selection,
+    reverse: order === 'descending' ? 'true' : undefined,
+    offset: offset ? String(offset) : undefined,
+    // A sorted page reads all selected entries anyway. Any other page comes at once, and its total later.
+    ...(isSorted && { ...(sortByValue ? { orderBy: JSON.stringify(['""']) } : { column: sort }), total: 'true' }),
+  };
+  const query = { ...(collection === undefined ? { prefix } : ofCollection), cursor };
+  const read = useRead<DataPage>('api/data', query, { isEnabled: isAsked && prefix !== undefined });
+  const page = prefix === undefined ? { ...key, value: undefined } : read;
+  const known = page.value && totalOf(page.value, offset);
+  const needsCount = collection !== undefined && page.value !== undefined && known === undefined;
+  const counted = useCount(selection, needsCount);
+  return { page, prefix, total: known === undefined ? counted : { ...counted, count: known, error: undefined } };
+}
+
+/** The last page tells the total by its length. */
+function totalOf({ hasMore, pairs, total }: DataPage, offset: number | undefined): number | undefined {
+  const isLast = !hasMore && offset !== undefined && (pairs.length > 0 || offset === 0);
+  return total ?? (isLast ? offset + pairs.length : undefined);
+}
+
+/** A count that has run out of time is repeated only on request, since it would keep the nodes busy for as long as the page is open. */
+function useCount(selection: Query, isNeeded: boolean): Total {
+  const asked = JSON.stringify(selection);
+  const [attempt, setAttempt] = useState(0);
+  const [late, setLate] = useState<{ readonly asked: string; readonly error: RequestError } | undefined>(undefined);
+  const hasGivenUp = late?.asked === asked;
+  const query = { ...selection, attempt: attempt === 0 ? undefined : String(attempt) };
+  const { error, state, value } = useRead<DataCount>('api/data/count', query, { isEnabled: isNeeded && !hasGivenUp });
   useEffect(() => {
-    let isCurrent = true;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const fail = (failure: string): void => {
-      if (isCurrent) setList((before) => ({ ...before, failure }));
-    };
-    const load = async (prefix: string, after?: string, last?: DataPage['last']): Promise<void> => {
-      try {
-        const query = {
-          in: collection,
-          ...(lookup ? { index: lookup.index, fields: JSON.stringify(lookup.fields) } : { prefix }),
-          where: where.length === 0 ? undefined : JSON.stringify(where),
-        };
-        const position = { after, last: JSON.stringify(last), reverse: isReversed ? 'true' : undefined };
-        const sorting = column === undefined ? {} : { column, total: 'true' };
-        const found = await get<DataPage>('api/data', { ...query, ...position, ...sorting });
-        if (!isCurrent) return;
-        let isAsked = false;
-        const showMore = (): void => {
-          if (isCurrent && !isAsked) void load(prefix, found.pairs.at(-1)?.key, found.last);
-          isAsked = true;
-        };
-        setList(({ page }) => {
-          const pairs = [...(after === undefined ? [] : (page?.pairs ?? [])), ...found.pairs];
-          return { page: { ...found, pairs, prefix, query }, failure: found.warning ?? '', showMore };
-        });
-      } catch (error) {
-        if (!isCurrent) return;
-        if (error instanceof RequestError && error.isFinal) {
-          setList({ page: undefined, failure: `These keys cannot be read: ${error.message}`, showMore: () => {} });
-          return;
-        }
-        fail(`These keys cannot be read now, and are asked for again: ${(error as Error).message}`);
-        clearTimeout(timer);
-        timer = setTimeout(load, retryMs, prefix, after, last);
-      }
-    };
-    timer = setTimeout(() => {
-      keyOfTyped(lookup ? '' : typed, format).then(
-        (prefix) => load(prefix),
-        (error: Error) => fail(error.message),
-      );
-    }, typingMs);
-    return () => {
-      isCurrent = false;
-      clearTimeout(timer);
-    };
-  }, [collection, typed, format, round, lookup, where, isReversed, column]);
-  const replace = (key: string, pair: PairView | null): void =>
-    setList(({ page, ...rest }) => ({
-      ...rest,
-      page: page && { ...page, pairs: page.pairs.flatMap((each) => (each.key === key ? (pair ?? []) : each)) },
-    }));
-  return { ...list, replace };
+    if (error?.status === 504) setLate({ asked, error });
+  }, [error]);
+  const countAgain = (): void => {
+    setAttempt(attempt + 1);
+    setLate(undefined);
+  };
+  const count = state === 'fresh' && !hasGivenUp ? value?.count : undefined;
+  return { count, error: hasGivenUp ? late.error : error, countAgain };
+}
+
+/** Whether a text has not changed for a moment. */
+function useIsSettled(text: string): boolean {
+  const [settled, setSettled] = useState(text);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(text), typingMs);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return settled === text;
 }

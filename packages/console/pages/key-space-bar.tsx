@@ -1,28 +1,35 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { DataElsewhere, DataSpaces } from '../src/api/data.ts';
-import { useAnswer } from './answer.ts';
+import { go } from './address.ts';
 import { type DataPlace, linkTo } from './data-place.ts';
+import { useRead } from './read.ts';
+import { ReadNotice } from './view.tsx';
 
 interface KeySpaceBarProps extends DataPlace {
-  readonly round: number;
   /** Whether the address names no place, and there are no raw keys to show. The first collection then opens. */
   readonly isEmptyEntrance: boolean;
 }
 
-/** The raw keys and the collections that the user may read. A new `round` lists them again. */
-export function KeySpaceBar({ collection, isEmptyEntrance, round }: KeySpaceBarProps) {
-  const answer = useAnswer<DataSpaces>('api/data/spaces', {}, round);
-  const { hasRaw = true, collections = [] } = answer instanceof Error ? {} : (answer ?? {});
+/** The raw keys and the collections that the user may read. */
+export function KeySpaceBar({ collection, isEmptyEntrance }: KeySpaceBarProps) {
+  const spaces = useRead<DataSpaces>('api/data/spaces');
+  const { hasRaw = true, collections = [] } = spaces.value ?? {};
   const [first] = collections;
   const leavesRawKeys = collection === undefined && (!hasRaw || isEmptyEntrance);
   useEffect(() => {
-    if (leavesRawKeys && first !== undefined) location.replace(linkTo({ collection: first }));
+    if (leavesRawKeys && first !== undefined) go(linkTo({ collection: first }), { replace: true });
   }, [leavesRawKeys, first]);
   const names =
     collection === undefined || collections.includes(collection) ? collections : [...collections, collection];
+  const bar = useRef<HTMLElement>(null);
+  // On a phone the names stand in one line that scrolls.
+  useEffect(() => {
+    const { offsetLeft = 0, offsetWidth = 0 } = bar.current?.querySelector<HTMLElement>('[aria-current]') ?? {};
+    bar.current?.scrollTo({ left: offsetLeft + 1.5 * offsetWidth - bar.current.clientWidth });
+  }, [collection, names.length]);
   return (
     <>
-      <nav class="spaces" aria-label="Key spaces">
+      <nav ref={bar} class="spaces" aria-label="Key spaces">
         {hasRaw && (
           <a href={linkTo({ collection: undefined })} aria-current={collection === undefined || undefined}>
             Raw keys
@@ -36,7 +43,7 @@ export function KeySpaceBar({ collection, isEmptyEntrance, round }: KeySpaceBarP
         ))}
         <CollectionByName />
       </nav>
-      {answer instanceof Error && <p class="soft">The collections cannot be listed: {answer.message}</p>}
+      {spaces.state === 'failed' && <ReadNotice reading={spaces} what="the names of the collections" />}
     </>
   );
 }
@@ -48,7 +55,7 @@ function CollectionByName() {
     <form
       onSubmit={(event) => {
         event.preventDefault();
-        location.hash = linkTo({ collection: name });
+        go(linkTo({ collection: name }));
         setName('');
       }}
     >
@@ -67,8 +74,8 @@ function CollectionByName() {
 
 /** Says which other key spaces have a key, given as base64, that is no raw key. */
 export function ElsewhereHint({ name }: { readonly name: string }) {
-  const places = useAnswer<DataElsewhere>('api/data/elsewhere', { key: name });
-  if (places === undefined || places instanceof Error) return null;
+  const places = useRead<DataElsewhere>('api/data/elsewhere', { key: name }).value;
+  if (places === undefined) return null;
   const { collections, isInCoordination, isTransactional } = places;
   if (collections.length === 0 && !isInCoordination && !isTransactional) return null;
   return (

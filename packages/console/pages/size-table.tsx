@@ -1,9 +1,11 @@
 import { useState } from 'preact/hooks';
 import type { DataSizes } from '../src/api/data.ts';
-import { useAnswer } from './answer.ts';
 import { Column } from './column.tsx';
 import { linkTo } from './data-place.ts';
 import { bytes, whole } from './quantity.ts';
+import { linkToQueue } from './queue-place.ts';
+import { useRead } from './read.ts';
+import { View } from './view.tsx';
 
 const mostRows = 100;
 /** Estimates go by blocks and samples of some kibibytes. */
@@ -13,18 +15,22 @@ const leastShownBytes = 16 * 1024;
 export function Sizes() {
   const [isOpen, setOpen] = useState(false);
   return (
-    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+    <details class="sizes" onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>Sizes of collections, indexes and queues</summary>
-      {isOpen && <SizeTable />}
+      {isOpen && <SizeView />}
     </details>
   );
 }
 
-function SizeTable() {
-  const answer = useAnswer<DataSizes>('api/data/sizes', {});
-  if (answer === undefined) return <p class="soft">Asking the cluster …</p>;
-  if (answer instanceof Error) return <p class="notice">{answer.message}</p>;
-  const { sizes } = answer;
+function SizeView() {
+  return (
+    <View reading={useRead<DataSizes>('api/data/sizes')} what="the sizes">
+      {({ sizes }) => <SizeTable sizes={sizes} />}
+    </View>
+  );
+}
+
+function SizeTable({ sizes }: DataSizes) {
   if (sizes.length === 0) return <p class="soft">There are no collections.</p>;
   return (
     <div class="scroll">
@@ -37,10 +43,12 @@ function SizeTable() {
           </tr>
         </thead>
         <tbody>
-          {sizes.slice(0, mostRows).map(({ approximateBytes, collection, index = '(dropped)', kind }, at) => (
+          {sizes.slice(0, mostRows).map(({ approximateBytes, collection, index = '(dropped)', kind, queue }, at) => (
             <tr key={at}>
               <th scope="row">
-                <a href={linkTo({ collection })}>{collection}</a>
+                <a href={queue === undefined ? linkTo({ collection }) : linkToQueue({ queue })}>
+                  {queue ?? collection}
+                </a>
               </th>
               <td>{kind === 'index' ? `index ${index}` : kind}</td>
               <td class="number">{approximateBytes < leastShownBytes ? '< 16 KiB' : `~${bytes(approximateBytes)}`}</td>

@@ -350,7 +350,7 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       await page.getByText('expected a day of the calendar').waitFor();
       await page.getByLabel('UTC').fill('2024-05-01T12:30');
       await press('Write the field');
-      await page.getByRole('cell', { name: '2024-05-01T12:30:00.000Z' }).waitFor();
+      await page.getByText('2 entries').waitFor();
       expect(await posts.get(['eu', 2])).toEqual({ ...post(2), at: new Date('2024-05-01T12:30Z'), likes: 2n });
 
       await page.getByRole('link', { name: '["eu", 1]' }).click();
@@ -366,9 +366,9 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       await page.getByRole('textbox', { name: 'Key' }).fill('stray');
       await value.fill('{ seq: 0 }');
       await press('Save …');
-      await press('Write it');
       await page.getByText("the collection's keys are tuples").waitFor();
       expect(await posts.count()).toBe(121);
+      await press('Write it anyway …');
       await press('Write it anyway');
       await page.locator('.editor').waitFor({ state: 'detached' });
       expect(await sample.db.collection('posts', { values: 'structured' }).get('stray')).toEqual({ seq: 0 });
