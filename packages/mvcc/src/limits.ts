@@ -103,7 +103,7 @@ export const defaultTransactionLimits = {
   /** Keys whose locks a resolution ends in one step. */
   resolvedKeysPerStep: 64,
   /** Keys that a garbage collection latches in one step, and the records that it deletes in one write. */
-  collectedKeysPerStep: 128,
+  collectedKeysPerStep: 512,
   collectedRecordsPerWrite: 512,
   /** The records that a garbage collection passes in one snapshot, which keeps in memory all that is changed meanwhile. */
   recordsPerStretch: 4_096,

@@ -40,9 +40,10 @@ function createLeader(engine: MemoryEngine, limits: Partial<TransactionLimits> =
     view(context) {
       const seen = inner.view(context);
       if (seen.type === 'refused') return seen;
+      const get = (family: StoredFamily, key: Uint8Array) => count(family, key, seen.value.get(family, key));
       return {
         ...seen,
-        value: { ...seen.value, get: (family, key) => count(family, key, seen.value.get(family, key)) },
+        value: { ...seen.value, get, getMany: async (family, keys) => keys.map((key) => get(family, key)) },
       };
     },
     async snapshot(context) {

@@ -1,9 +1,11 @@
 import { dataKey, MemoryEngine } from '@flotilla/engine';
+import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
+import { SimulatedWorld } from '@flotilla/runtime';
 import { clusterKeyOf, versionKeyOf } from '@flotilla/txn-format';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createEngineRegionStorage } from '../src/index.ts';
+import { createEngineRegionStorage, type RegionStorage, TransactionStore } from '../src/index.ts';
 import { defaultTransactionLimits } from '../src/limits.ts';
 import { noHead, PageHeads } from '../src/memory/page-heads.ts';
 import { recordsOf } from '../src/records/engine-records.ts';
@@ -66,4 +68,54 @@ test('a key that is written during the read stays out', async () => {
   heads.noteWritten(names.slice(1));
   await reading;
   expect(names.map((name) => heads.get(name) !== undefined)).toEqual([true, false, false]);
+});
+
+/** A store whose commands and single reads of heads are counted, with keys that were put and then deleted. */
+async function withDeletedKeys(keys: readonly Uint8Array[]) {
+  const inner = createEngineRegionStorage(new MemoryEngine());
+  const seen = { singleReads: 0, largestCommand: 0 };
+  const storage: RegionStorage = {
+    ...inner,
+    view(context) {
+      const { value } = inner.view(context) as { readonly value: RegionView };
+      const get: RegionView['get'] = (family, key) => {
+        if (family === 'write') seen.singleReads += 1;
+        return value.get(family, key);
+      };
+      return { type: 'done', value: { ...value, get } };
+    },
+    write(context, term, changes) {
+      const bytes = changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+      seen.largestCommand = Math.max(seen.largestCommand, bytes);
+      return inner.write(context, term, changes);
+    },
+  };
+  const runtime = new SimulatedWorld(1).createRuntime('store');
+  const store = new TransactionStore({ storage, runtime, hasHistoryFamily: true });
+  const collect = (safePoint: bigint) => store.gc(kvrpcpb.GcRequest.create({ safePoint }));
+  await collect(1n);
+  for (const [at, op] of [kvrpcpb.Op.Put, kvrpcpb.Op.Del].entries()) {
+    const mutations = keys.map((key) => kvrpcpb.Mutation.create({ op, key, value: Buffer.alloc(at ? 0 : 2_000) }));
+    const fields = {
+      mutations,
+      primaryLock: keys[0] as Uint8Array,
+      startVersion: BigInt(100 + 100 * at),
+      tryOnePc: true,
+    };
+    await store.prewrite(kvrpcpb.PrewriteRequest.create(fields));
+  }
+  Object.assign(seen, { singleReads: 0, largestCommand: 0 });
+  await collect(1_000n);
+  expect(store.stats().collectedKeys).toBe(keys.length);
+  return seen;
+}
+
+test('a garbage collection reads the heads of deleted keys together', async () => {
+  const { singleReads } = await withDeletedKeys(Array.from({ length: 400 }, (_, n) => keyOf(n)));
+  expect(singleReads).toBeLessThan(40);
+});
+
+test('the collection of the longest keys fits into raft entries', async () => {
+  const keys = Array.from({ length: 400 }, (_, n) => Buffer.concat([Buffer.alloc(8_000, 'k'), keyOf(n)]));
+  expect((await withDeletedKeys(keys)).largestCommand).toBeLessThan(4 * 1024 * 1024);
 });

@@ -94,6 +94,7 @@ class PageStep {
   readonly #scope: RequestScope;
   readonly #facts: LeaderFacts;
   readonly #outcome = noOutcome();
+  readonly #rows: { readonly records: KeyRecords; readonly start: bigint; readonly commit: bigint }[] = [];
 
   constructor(steps: RegionSteps, page: Page, scope: RequestScope, view: RegionView, held: HeldKeys) {
     this.#steps = steps;
@@ -104,7 +105,8 @@ class PageStep {
 
   decide(entries: readonly PageEntry[], timestamps: readonly bigint[]): PageOutcome {
     const outcome = this.#outcome;
-    const { list } = this.#scope.changes;
+    const { changes } = this.#scope;
+    const { list } = changes;
     for (const entry of entries) {
       const before = list.length;
       try {
@@ -116,6 +118,9 @@ class PageStep {
       }
       outcome.done += 1;
     }
+    // The engine takes ascending records in more quickly, and a garbage collection reads them in one pass.
+    for (const { commit, records, start } of this.#rows.sort((a, b) => (a.records.name < b.records.name ? -1 : 1)))
+      records.commitAtOnce(changes, { kind: 'delete', start, value: undefined }, commit);
     return outcome;
   }
 
@@ -152,8 +157,7 @@ class PageStep {
     }
     const start = startTs || fetchedTs;
     records.commitEntry(scope.changes, start, commit, 'delete');
-    for (const row of rows)
-      row.records.commitAtOnce(scope.changes, { kind: 'delete', start, value: undefined }, commit);
+    for (const row of rows) this.#rows.push({ records: row.records, start, commit });
     if (rows !== noRows) this.#steps.hits.leaderRows += 1;
     outcome.count += 1;
     return true;

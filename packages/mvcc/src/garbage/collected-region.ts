@@ -58,11 +58,11 @@ export class CollectedRegion {
   /** Decides and writes changes while the keys are latched. A full disk refuses those with `addsData`. */
   async change(
     keys: readonly Uint8Array[],
-    addChanges: (changes: RecordChanges, view: RegionView) => void,
+    addChanges: (changes: RecordChanges, view: RegionView, scope: RequestScope) => void,
     addsData = false,
   ): Promise<void> {
-    const decide = ({ changes }: RequestScope, view: RegionView) => {
-      addChanges(changes, view);
+    const decide = (scope: RequestScope, view: RegionView) => {
+      addChanges(scope.changes, view, scope);
       return create();
     };
     // As a group, the step does not count for the load by which regions are split.

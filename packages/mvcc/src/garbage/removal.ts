@@ -1,3 +1,5 @@
+import { compareKeys, keyText } from '@flotilla/region';
+import { noHead } from '../memory/page-heads.ts';
 import { type DeadVersion, deletionsOf } from '../records/garbage.ts';
 import { KeyVersions } from '../records/key-versions.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
@@ -21,6 +23,9 @@ export interface KeyCut {
   readonly afterwards: readonly RecordChange[];
 }
 
+/** A step has each latched key in up to six records, and has to fit into a raft entry. */
+const maxLatchedBytes = 512 * 1024;
+
 /** Gathers what a collection removes, and writes it in an order in which the collection may end after any command. */
 export class Removal {
   /** The keys with garbage since the last flush. */
@@ -30,6 +35,7 @@ export class Removal {
   readonly #deletions: RecordChange[] = [];
   readonly #cuts: KeyCut[] = [];
   readonly #promotions: { readonly key: Uint8Array; readonly isConversion: boolean }[] = [];
+  #latchedBytes = 0;
   #mayPromote = true;
 
   constructor(region: CollectedRegion, counts: TransactionCounts) {
@@ -40,6 +46,7 @@ export class Removal {
   get isFull(): boolean {
     const { collectedKeysPerStep, collectedRecordsPerWrite } = this.#region.steps.limits;
     const latched = Math.max(this.#cuts.length, this.#promotions.length);
+    if (this.#latchedBytes >= maxLatchedBytes) return true;
     return latched >= collectedKeysPerStep || this.#deletions.length >= collectedRecordsPerWrite;
   }
 
@@ -50,26 +57,45 @@ export class Removal {
 
   cut(cut: KeyCut): void {
     this.#cuts.push(cut);
+    this.#latchedBytes += cut.key.length;
   }
 
   /** Moves a key's newest version into its head. */
   promote(key: Uint8Array, isConversion: boolean): void {
-    if (this.#mayPromote) this.#promotions.push({ key, isConversion });
+    if (!this.#mayPromote) return;
+    this.#promotions.push({ key, isConversion });
+    this.#latchedBytes += key.length;
   }
 
   /** The cuts come after the deletions: if a deletion's record went before the puts that it hides, the key would come back. */
   async flush(): Promise<void> {
+    this.#latchedBytes = 0;
     await this.#write(this.#deletions.splice(0));
     const cuts = this.#cuts.splice(0);
     if (cuts.length > 0) {
-      await this.#region.change(distinctKeys(cuts.map(({ key }) => key)), (changes, view) => {
-        for (const cut of cuts) applyCut(cut, this.#versionsOf(cut.key, view), view, changes);
-      });
+      await this.#applyCuts(cuts);
       await this.#write(cuts.flatMap(({ afterwards }) => afterwards));
     }
     this.#counts.add('collectedKeys', this.keys);
     this.keys = 0;
     if (this.#promotions.length > 0) await this.#promote();
+  }
+
+  async #applyCuts(cuts: readonly KeyCut[]): Promise<void> {
+    const { context, steps } = this.#region;
+    const keys = distinctKeys(cuts.map(({ key }) => key).sort(compareKeys));
+    using heads = steps.readHeads(context);
+    await heads.read(keys);
+    await this.#region.change(keys, (changes, view, scope) => {
+      const { isCurrent } = heads;
+      for (const cut of cuts) {
+        const name = keyText(cut.key);
+        const head = isCurrent ? heads.get(name) : undefined;
+        const versions = this.#versionsOf(cut.key, view, head === noHead ? undefined : head);
+        const isLocked = () => scope.mayBeLocked(name) && view.get('lock', versions.clusterKey) !== undefined;
+        applyCut(cut, versions, isLocked, changes);
+      }
+    });
   }
 
   async #write(deletions: readonly RecordChange[]): Promise<void> {
@@ -94,14 +120,14 @@ export class Removal {
     }
   }
 
-  #versionsOf(key: Uint8Array, view: RegionView): KeyVersions {
+  #versionsOf(key: Uint8Array, view: RegionView, head?: Uint8Array): KeyVersions {
     const hasHistoryFamily = this.#region.steps.knowledge.features.allows('historyFamily');
-    return new KeyVersions(key, view, { hasHistoryFamily });
+    return new KeyVersions(key, view, { hasHistoryFamily }, undefined, head);
   }
 }
 
 /** The key is latched, but it may have been committed to since it was looked at; older records never change. */
-function applyCut(cut: KeyCut, versions: KeyVersions, view: RegionView, changes: RecordChanges): void {
+function applyCut(cut: KeyCut, versions: KeyVersions, isLocked: () => boolean, changes: RecordChanges): void {
   const { kept, upTo } = cut;
   const { clusterKey } = versions;
   const { commit, rollback } = versions.newest;
@@ -116,7 +142,7 @@ function applyCut(cut: KeyCut, versions: KeyVersions, view: RegionView, changes:
     return;
   }
   const next = { commit: kept, rollback: kept > 0n || rollback > upTo ? rollback : 0n };
-  if (kept === 0n && next.rollback === 0n && view.get('lock', clusterKey) === undefined) versions.deleteHead(changes);
+  if (kept === 0n && next.rollback === 0n && !isLocked()) versions.deleteHead(changes);
   else if (kept !== commit || next.rollback !== rollback) versions.setNewest(changes, next);
 }
 

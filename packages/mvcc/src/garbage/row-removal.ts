@@ -3,8 +3,9 @@
 // that transaction's fate.
 import type { KeyValue, StoredFamily } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, prefixEnd, successorOf, transactionalKeyLength } from '@flotilla/region';
+import { compareKeys, keyText, prefixEnd, successorOf, transactionalKeyLength } from '@flotilla/region';
 import { isVersionKey, laterOf, pooledUserKeyOf, versionOf } from '@flotilla/txn-format';
+import type { PageHeads } from '../memory/page-heads.ts';
 import { rangeWithin } from '../records/key-walk.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RequestScope } from '../request-scope.ts';
@@ -28,10 +29,11 @@ export async function removeRows(
   const range = { start: compareKeys(from, start) > 0 ? from : start, end, limit, maxBytes };
   try {
     await region.raiseSafePoint(safePoint);
+    using heads = steps.readHeads(region.context);
     const page = compareKeys(range.start, end) < 0 ? await region.read((snapshot) => snapshot.scan(family, range)) : [];
     const last = page.at(-1)?.key;
     if (last === undefined) return create();
-    return { ...(await removePage(region, family, page, safePoint)), resumeKey: successorOf(last) };
+    return { ...(await removePage(region, family, page, heads, safePoint)), resumeKey: successorOf(last) };
   } catch (error) {
     if (error instanceof CollectionRefused) return create({ regionError: error.regionError });
     throw error;
@@ -39,9 +41,20 @@ export async function removeRows(
 }
 
 /** The records that a region keeps about itself are neither heads nor versions. */
-function removePage(region: CollectedRegion, family: StoredFamily, page: readonly KeyValue[], safePoint: bigint) {
-  const heads = family === 'write' ? page.filter(({ key }) => transactionalKeyLength(key) === key.length) : [];
-  const keys = heads.flatMap(({ key }) => pooledUserKeyOf(key) ?? []);
+function removePage(
+  region: CollectedRegion,
+  family: StoredFamily,
+  page: readonly KeyValue[],
+  heads: PageHeads,
+  safePoint: bigint,
+) {
+  const keys: Uint8Array[] = [];
+  for (const { key: clusterKey, value } of family === 'write' ? page : []) {
+    const key = transactionalKeyLength(clusterKey) === clusterKey.length ? pooledUserKeyOf(clusterKey) : undefined;
+    if (key === undefined) continue;
+    keys.push(key);
+    heads.add(keyText(key), value);
+  }
   const versions = page.filter(({ key }) => isVersionKey(key));
   const decide = (scope: RequestScope) => {
     const { changes } = scope;
@@ -62,5 +75,5 @@ function removePage(region: CollectedRegion, family: StoredFamily, page: readonl
     if (keys.length > 0) region.steps.knowledge.forgetColumns(region.context.regionId);
     return create({ leavesRecords });
   };
-  return region.steps.change(region, create, { keys, decide, isGroup: true });
+  return region.steps.change(region, create, { keys, heads, decide, isGroup: true });
 }

@@ -57,6 +57,9 @@ export class KeyRecords {
   readonly #reader: RecordReader;
   readonly #histories: Histories;
   #lock: Lock | undefined | 'unread';
+  /** The record that `writeAt` has decoded last. A step asks for the newest one several times. */
+  #lastRecord: Uint8Array | undefined;
+  #lastWrite: Write | undefined;
   /** The newest commits by their starts, as far as `fateOf` has read them, and the commit that it would read next. */
   #walk: { readonly commits: Map<bigint, bigint>; count: number; next: bigint } | undefined;
 
@@ -112,7 +115,11 @@ export class KeyRecords {
   /** The write record at a commit timestamp, or at the start timestamp of a rollback. */
   writeAt(commit: bigint): Write | undefined {
     const record = this.#versions.recordAt(commit);
-    return record === undefined ? undefined : decodeWrite(record);
+    if (record !== this.#lastRecord) {
+      this.#lastWrite = record && decodeWrite(record);
+      this.#lastRecord = record;
+    }
+    return this.#lastWrite;
   }
 
   /** The newest put or delete with a commit up to `timestamp`. */

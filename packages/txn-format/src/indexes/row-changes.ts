@@ -24,6 +24,10 @@ export function addChangedRows(
     for (const row of after) added.push(row);
     return;
   }
+  if (after.length === 0 && before.length === 1) {
+    if (rows.fits(before[0] as Row)) removed.push(before[0] as Row);
+    return;
+  }
   // Most writes change no field of an index.
   if (!addsKeptRows && before.length === after.length && before.every((row, at) => isSame(row, after[at] as Row)))
     return;
