@@ -8,11 +8,14 @@ export const defaultEngineLimits = {
   overwritesPerSeek: 1_024,
   /** The values that are read for open snapshots at once, so that a large write does not hold up the thread. */
   valuesKeptAtOnce: 2_048,
+  /** A pending batch is bisected and not hashed if its keys ascend in stretches of this many on average. */
+  keysPerSortedPage: 200,
   /** Deletes that `deleteRange` puts into one batch. */
   deletesPerBatch: 4_096,
 };
 
 /** The sizes of an engine's cache and pages; `defaultEngineLimits` describes each. */
-export type EngineLimits = Readonly<Omit<typeof defaultEngineLimits, 'overwritesPerSeek'>> & {
+export type EngineLimits = Readonly<Omit<typeof defaultEngineLimits, 'keysPerSortedPage' | 'overwritesPerSeek'>> & {
+  readonly keysPerSortedPage?: number;
   readonly overwritesPerSeek?: number;
 };

@@ -32,7 +32,7 @@ export class LevelEngine extends ViewEngine {
   readonly epochs = new SnapshotEpochs();
   readonly flow: DebtMeter | undefined;
   readonly diskWork: DiskWork = new DiskWork();
-  readonly #pending = new PendingWrites();
+  readonly #pending: PendingWrites;
   readonly #reader: LevelReader;
   readonly #cache: ValueCache | undefined;
   readonly #queue: LevelWriteQueue;
@@ -48,6 +48,7 @@ export class LevelEngine extends ViewEngine {
     const { valueCacheBytes } = this.limits;
     this.#cache = integrity && valueCacheBytes > 0 ? new ValueCache(valueCacheBytes, integrity) : undefined;
     this.flow = flow;
+    this.#pending = new PendingWrites(this.limits.keysPerSortedPage);
     const overwritten = new OverwrittenKeys(this.limits.overwritesPerSeek ?? defaultEngineLimits.overwritesPerSeek);
     this.#reader = new LevelReader(level, this.epochs, this.diskWork, overwritten);
     this.#queue = new LevelWriteQueue(level, files, {

@@ -24,6 +24,7 @@ const engine: Record<keyof EngineLimits, Choices> = {
   overwritesPerSeek: { off: Number.POSITIVE_INFINITY, tiny: [3, 8], loadsDisk: true, isRare: true },
   valuesKeptAtOnce: { tiny: [1, 3], loadsDisk: true },
   deletesPerBatch: { tiny: [4, 16], loadsDisk: true },
+  keysPerSortedPage: { tiny: [1, 3] },
 };
 
 const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
