@@ -5,8 +5,10 @@ import { hasTimeToLive, laterOf, leaderTimestamp, withFixedExpiry } from '@floti
 import { retryableError, takenError } from './key-error.ts';
 import { isPatch, PatchWriter } from './patches/patch-writer.ts';
 import { ReadCheck } from './read-check.ts';
-import type { Change, RegionSteps } from './region-steps.ts';
+import { checkRegion } from './region-check.ts';
+import { type Change, contextOf, type RegionSteps } from './region-steps.ts';
 import type { RegionView } from './region-storage.ts';
+import { isAscending } from './request-scope.ts';
 import { notePrewrite } from './request-span.ts';
 import type { KeptKey, KeyReservations } from './reservations/key-reservations.ts';
 import { lockToAwait, type PrewriteFacts, prewrite } from './steps/prewrite.ts';
@@ -80,7 +82,8 @@ export class Prewrites {
       needsSafePoint: true,
     };
     const { create } = kvrpcpb.PrewriteResponse;
-    const change = () => this.#steps.change(request, create, step);
+    const change = () =>
+      this.#isPage(request, keys) ? this.#changePage(request, step) : this.#steps.change(request, create, step);
     const response = await (check?.around(change) ?? change());
     this.#counts.prewritten(response);
     if (response.regionError !== undefined) return response;
@@ -88,6 +91,20 @@ export class Prewrites {
     if (request.endsClaim === true && response.errors.length === 0)
       this.#reservations.end(this.#reservations.of(request));
     return response;
+  }
+
+  /** Whether a prewrite is as large as a page of a load, and has its keys in the order in which clients send them. */
+  #isPage(request: kvrpcpb.PrewriteRequest, keys: readonly Uint8Array[]): boolean {
+    const { limits, storage } = this.#steps;
+    if (keys.length < limits.knownKeysPerCommit || !isAscending(keys, (key) => key)) return false;
+    const ends = [keys[0], keys.at(-1)] as Uint8Array[];
+    return checkRegion(storage, contextOf(request), { keys: ends }).type === 'done';
+  }
+
+  async #changePage(request: kvrpcpb.PrewriteRequest, step: Change<kvrpcpb.PrewriteResponse>) {
+    using heads = this.#steps.readHeads(contextOf(request));
+    await heads.read(step.keys);
+    return await this.#steps.change(request, kvrpcpb.PrewriteResponse.create, { ...step, heads });
   }
 
   async #commitPatches(request: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {

@@ -236,6 +236,6 @@ export function lastOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => 
 }
 
 /** Clients send their keys in ascending order, which shows quickly that none comes twice. */
-function isAscending<Item>(items: readonly Item[], keyOf: (item: Item) => Uint8Array): boolean {
+export function isAscending<Item>(items: readonly Item[], keyOf: (item: Item) => Uint8Array): boolean {
   return items.every((item, at) => at === 0 || compareKeys(keyOf(items[at - 1] as Item), keyOf(item)) < 0);
 }

@@ -61,6 +61,17 @@ test('dense keys are passed, and scattered keys are looked up', async () => {
   expect(counts.lookedUp).toBe(19);
 });
 
+test('in a range without heads too, a key stays out once it is written, and all do once the page is closed', async () => {
+  const { heads } = await openPage([1, 9]);
+  const known = () => [1, 2, 3, 4, 9].filter((n) => heads.get(keyText(keyOf(n))) === noHead);
+  const reading = heads.read([2, 3, 4].map(keyOf));
+  heads.noteWritten([keyText(keyOf(3))]);
+  await reading;
+  expect(known()).toEqual([2, 4]);
+  heads[Symbol.dispose]();
+  expect(known()).toEqual([]);
+});
+
 test('a key that is written during the read stays out', async () => {
   const { heads } = await openPage([1, 2]);
   const names = [1, 2, 3].map((n) => keyText(keyOf(n)));

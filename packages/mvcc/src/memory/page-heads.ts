@@ -1,5 +1,5 @@
 import { DamageError } from '@flotilla/engine';
-import { keyText, successorOf } from '@flotilla/region';
+import { compareKeys, keyText, successorOf } from '@flotilla/region';
 import { assert, firstWhere } from '@flotilla/runtime';
 import { clusterKeyOf, compareAsClusterKey } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
@@ -29,6 +29,8 @@ export class PageHeads implements Disposable {
   readonly #source: HeadSource;
   /** By `keyText`. A key that was written has `undefined`. */
   readonly #heads = new Map<string, Uint8Array | undefined>();
+  /** The first and the last `keyText` of a range that had no head. So a page of new keys needs no entry for each. */
+  #empty: readonly [string, string] | undefined;
 
   constructor(source: HeadSource) {
     this.#source = source;
@@ -41,7 +43,9 @@ export class PageHeads implements Disposable {
 
   /** A key's head or `noHead`; `undefined` if that has to be read. */
   get(name: string): Uint8Array | undefined {
-    return this.#heads.get(name);
+    const empty = this.#empty;
+    const isEmpty = empty !== undefined && empty[0] <= name && name <= empty[1] && !this.#heads.has(name);
+    return isEmpty ? noHead : this.#heads.get(name);
   }
 
   /** Takes a head from a read that began after the page was opened. */
@@ -73,19 +77,20 @@ export class PageHeads implements Disposable {
   [Symbol.dispose](): void {
     // No write is heard of from now on.
     this.#heads.clear();
+    this.#empty = undefined;
     this.#source.onClosed();
   }
 
   /** Returns the number of keys that it has passed. */
   async #pass(snapshot: RecordSnapshot, keys: readonly Uint8Array[]): Promise<number> {
     const { firstPageRecords, pageBytes: maxBytes, probedRows } = this.#source.limits;
-    const names = keys.map((key) => keyText(key));
-    const isAscending = names.every((name, at) => at === 0 || (names[at - 1] as string) < name);
+    const nameAt = (at: number) => keyText(keys[at] as Uint8Array);
+    const isAscending = keys.every((key, at) => at === 0 || compareKeys(keys[at - 1] as Uint8Array, key) < 0);
     assert(isAscending, 'the keys of a page ascend');
     const end = successorOf(clusterKeyOf(keys.at(-1) as Uint8Array));
     let next = 0;
     const noneBefore = (at: number): void => {
-      for (; next < at; next += 1) this.add(names[next] as string, noHead);
+      for (; next < at; next += 1) this.add(nameAt(next), noHead);
     };
     for (let passed = 0, limit = probedRows; next < keys.length && passed <= recordsPerLookup * next;) {
       const page = await snapshot.scan('write', {
@@ -94,14 +99,18 @@ export class PageHeads implements Disposable {
         limit,
         maxBytes,
       });
-      if (page.length === 0) noneBefore(keys.length);
+      if (page.length === 0) {
+        this.#empty = [nameAt(next), nameAt(keys.length - 1)];
+        return keys.length;
+      }
       for (const { key: stored, value } of page) {
         const order = (at: number) => compareAsClusterKey(keys[at] as Uint8Array, stored);
         if (next < keys.length && order(next) < 0) noneBefore(firstWhere(next, keys.length, (at) => order(at) >= 0));
-        if (next < keys.length && order(next) === 0) this.add(names[next++] as string, value);
+        if (next < keys.length && order(next) === 0) this.add(nameAt(next++), value);
       }
       passed += page.length;
-      limit = firstPageRecords;
+      // The last keys may lie far behind the others, as the record of a rewrite does.
+      limit = Math.min(firstPageRecords, Math.max(probedRows, keys.length - next));
     }
     return next;
   }
