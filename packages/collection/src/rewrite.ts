@@ -34,7 +34,8 @@ interface RewriteRecord extends RewriteResult {
 const unbegun: RewriteRecord = { read: 0, changed: 0, isFinished: false };
 const maxNameLength = 128;
 /** A piece ends with the entry that reaches one of these. The longer a piece takes, the more writers get in its way. */
-const maxPiece = { entries: 256, bytes: 4 * 1024 * 1024, ms: 1_000 };
+const maxPiece = { entries: 1_024, bytes: 4 * 1024 * 1024, ms: 1_000 };
+const firstPieceEntries = 256;
 /** After these failures the record tells where to go on. */
 const passingCodes = new Set(['outcomeUnknown', 'conflict', 'deadlock', 'lockTimeout']);
 /** So many of them in a row, while nobody moves the record, end the call. */
@@ -68,7 +69,7 @@ class Rewrite<Value, Key> {
   readonly #options: RewriteOptions;
   readonly #recordKey: Uint8Array;
   /** The entries of the next piece. Halves with each conflict, and doubles with each piece that has none. */
-  #size = maxPiece.entries;
+  #size = firstPieceEntries;
   /** The record as it was last read or committed. */
   #record = unbegun;
   #failures = 0;

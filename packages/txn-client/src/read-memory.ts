@@ -1,5 +1,6 @@
 import { types } from 'node:util';
-import { isEntryKey, keyText } from '@flotilla/region';
+import { compareKeys, isEntryKey, keyText } from '@flotilla/region';
+import { assert, firstWhere } from '@flotilla/runtime';
 import type { BytePair } from './byte-pair.ts';
 import type { ScanMarks } from './scan-marks.ts';
 
@@ -14,6 +15,7 @@ const maxFoundBytes = 1024 * 1024;
  *
  * - The pairs _ahead_ are those to which the rows of an index lead. Each serves one read, since an entry may have expired by the next.
  * - The _found_ entries are the first ones that a transaction has read by their keys. Its commit needs them to remove their rows from indexes.
+ * - The _replaced_ entries serve the same end. A scan has found them, and its caller bounds their number.
  */
 export class ReadMemory {
   /** Only a reader that will commit keeps what it has found. */
@@ -26,6 +28,7 @@ export class ReadMemory {
   #ahead: Map<string, PairAhead> | undefined;
   readonly #found: BytePair[] = [];
   #foundBytes = 0;
+  #replaced: BytePair[] | undefined;
 
   get aheadCount(): number {
     return this.#ahead?.size ?? 0;
@@ -59,9 +62,16 @@ export class ReadMemory {
     }
   }
 
-  /** The list is short, and most commits ask for few of its entries. So a search is cheaper than a table. */
+  addReplaced(pair: BytePair): void {
+    this.#replaced ??= [];
+    const last = this.#replaced.at(-1);
+    assert(last === undefined || compareKeys(last.key, pair.key) < 0, 'the replaced entries ascend');
+    this.#replaced.push(pair);
+  }
+
+  /** The list of found entries is short, and most commits ask for few of its entries. So a search is cheaper than a table. */
   found(key: Uint8Array): BytePair | undefined {
-    return this.#found.find((pair) => isSameKey(pair.key, key));
+    return (this.#replaced && pairIn(this.#replaced, key)) ?? this.#found.find((pair) => isSameKey(pair.key, key));
   }
 
   /** Takes over what was found in an earlier snapshot, and has not changed since. */
@@ -71,6 +81,12 @@ export class ReadMemory {
     this.hasFoundOthers = earlier.hasFoundOthers;
     for (const pair of earlier.#found) this.addFound(pair);
   }
+}
+
+function pairIn(ascending: readonly BytePair[], key: Uint8Array): BytePair | undefined {
+  const pair =
+    ascending[firstWhere(0, ascending.length, (at) => compareKeys((ascending[at] as BytePair).key, key) >= 0)];
+  return pair && isSameKey(pair.key, key) ? pair : undefined;
 }
 
 /** Compares from the end, where the keys of one collection differ. */

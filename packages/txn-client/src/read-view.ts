@@ -248,9 +248,9 @@ export class ViewReader<Data> implements ReadView<Data> {
     return this.#reader.memory.found(key);
   }
 
-  /** Keeps an entry of the snapshot that a scan has found and the transaction replaces, so that the commit need not read the entry again. */
+  /** Keeps an entry of the snapshot that an ascending scan has found and the transaction replaces, so that the commit need not read the entry again. */
   keepFound(pair: BytePair): void {
-    this.#reader.memory.addFound(pair);
+    this.#reader.memory.addReplaced(pair);
   }
 
   /** Whether this reader has found entries that `foundEntry` lacks. */
