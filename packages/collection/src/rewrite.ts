@@ -5,7 +5,7 @@
 // The record is stored like an entry, as JSON: { after: the last key in base64, read, changed, isFinished }. It stays after the end.
 
 import { compareKeys, rewriteKey, successorOf } from '@flotilla/region';
-import { type BytePair, CallTime, type EntryAccess, TransactionError } from '@flotilla/txn-client';
+import { type BytePair, CallTime, type EntryAccess, TransactionError, type WriteBuffer } from '@flotilla/txn-client';
 import { contentOf, entryValue } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown, shownKind } from './call-options.ts';
 import type { CollectionShape } from './entries/collection-shape.ts';
@@ -36,6 +36,8 @@ const maxNameLength = 128;
 /** A piece ends with the entry that reaches one of these. The longer a piece takes, the more writers get in its way. */
 const maxPiece = { entries: 1_024, bytes: 4 * 1024 * 1024, ms: 1_000 };
 const firstPieceEntries = 256;
+/** Pieces grow beyond that only from so many writes down, rows included, so that one request can still commit them. */
+const smallPiece = { keys: 1_024, bytes: 256 * 1024 };
 /** After these failures the record tells where to go on. */
 const passingCodes = new Set(['outcomeUnknown', 'conflict', 'deadlock', 'lockTimeout']);
 /** So many of them in a row, while nobody moves the record, end the call. */
@@ -73,6 +75,8 @@ class Rewrite<Value, Key> {
   /** The record as it was last read or committed. */
   #record = unbegun;
   #failures = 0;
+  /** What the last piece has written. Its commit adds the rows to `buffer`. */
+  #written: { readonly buffer: WriteBuffer | undefined; readonly bytes: number } | undefined;
 
   constructor(
     deps: IndexDependencies,
@@ -117,7 +121,7 @@ class Rewrite<Value, Key> {
         { signal, timeoutMs },
       );
       this.#note(record);
-      if (this.#size === size) this.#size = Math.min(2 * size, maxPiece.entries);
+      if (this.#size === size) this.#size = Math.min(2 * size, this.#mostEntriesAfter(size));
     } catch (error) {
       const code = error instanceof TransactionError ? error.code : '';
       // The rows of indexes count towards the size of a transaction.
@@ -157,6 +161,7 @@ class Rewrite<Value, Key> {
       after = Buffer.from(pair.key.subarray(this.#shape.prefix.length)).toString('base64');
       break;
     }
+    this.#written = { buffer: reader.ownWrites, bytes };
     const record: RewriteRecord = { after, read, changed, isFinished: after === undefined };
     entries.write(this.#recordKey, entryValue(JSON.stringify(record), undefined));
     return record;
@@ -185,6 +190,12 @@ class Rewrite<Value, Key> {
       .catch((error: unknown) => rethrowFor(`rewrite of ${shape.describe(pair.key)}`, error));
     const value = withExpiry(content, { keeps: true }, pair.value);
     return compareKeys(value, pair.value) === 0 ? pair.value : value;
+  }
+
+  #mostEntriesAfter(size: number): number {
+    const { buffer, bytes = 0 } = this.#written ?? {};
+    const isSmall = (buffer?.size ?? 0) <= smallPiece.keys && bytes <= smallPiece.bytes;
+    return isSmall ? maxPiece.entries : Math.max(size, firstPieceEntries);
   }
 
   #shrink(): void {

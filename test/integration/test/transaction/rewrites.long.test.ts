@@ -76,6 +76,20 @@ test('a rewrite keeps an index, and reads no entry a second time for that', asyn
   expect(await cluster.run(prices.by('n').count({ start: count }))).toBe(270);
 });
 
+test.each([
+  { fields: 'ab', done: [0, 256, 512, 768, 1_000] },
+  { fields: '', done: [0, 256, 768, 1_000] },
+])('pieces grow unless they write many rows, with the indexes "$fields"', async ({ done, fields }) => {
+  await using cluster = await TestCluster.start(1);
+  const pairs = cluster.createTransactionClient('a').collection<{ a: number; b: number }>('pairs');
+  for (const field of fields) await cluster.run(pairs.createIndex(field, { on: field as 'a' }));
+  const puts = Array.from({ length: 1_000 }, (_, n) => ({ type: 'put' as const, key: `${n}`, value: { a: 0, b: 0 } }));
+  await cluster.run(pairs.batch(puts));
+  const heard: number[] = [];
+  await cluster.run(pairs.rewrite('set', () => ({ a: 1, b: 1 }), { onProgress: (one) => heard.push(one.done) }));
+  expect(heard).toEqual(done);
+});
+
 test('a piece that is too large for a transaction is made smaller', async () => {
   await using cluster = await start();
   const prices = processOf(cluster, 'a', { config: { maxTransactionKeys: 200 } }).client.collection<number>('prices');
