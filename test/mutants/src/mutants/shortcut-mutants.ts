@@ -71,6 +71,12 @@ export const shortcutMutants: readonly Mutant[] = [
     edits: [{ module: 'mvcc/memory/leader-caches', find: 'heads.noteWritten(names);', replace: ';' }],
   },
   {
+    id: 'sorted-batch-unseen',
+    description: 'a get misses the pending writes of a batch whose keys ascend',
+    profile: 'collections',
+    edits: [{ module: 'engine/pending-writes', find: 'table.sorted.get(key)', replace: 'undefined' }],
+  },
+  {
     id: 'saved-dead-range-not-cut',
     description: 'a key that gets a value stays in the tombstone runs that the next leader takes over',
     profile: 'collections',
