@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, posix } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { root } from '../src/setup.mjs';
 import { writePages } from '../src/site/pages.mjs';
@@ -17,17 +17,9 @@ function folderWith(files: Record<string, string>): string {
   return folder;
 }
 
-test('each page of the manual is in one section of tools/dev/src/site/sections.mjs', () => {
+test('each page of the manual is listed once in the manual’s README.md', () => {
   const listed = sectionsOf(root).flatMap(({ groups }) => groups.flatMap(({ pages }) => pages));
   expect(listed.filter((page) => page.startsWith(`${manual}/`)).sort()).toEqual(manualPages(root));
-});
-
-test.each(['.', 'packages/flotilla'])('the README in %s links to each page of the manual', (folder) => {
-  const index = readFileSync(join(root, folder, 'README.md'), 'utf8');
-  const links = manualPages(root)
-    .map((page) => posix.relative(folder, page))
-    .map((link) => (link === `${manual}/changelog.md` ? 'CHANGELOG.md' : link));
-  expect(links.filter((link) => !index.includes(`](${link})`))).toEqual([]);
 });
 
 test('leads links to the places of pages, pictures and code, and leaves code and other sites alone', () => {

@@ -16,7 +16,7 @@ const docs = new URL('packages/flotilla/docs/', root);
 const programs =
   /^(\w+=\S+ )*(npx|npm|node|flotilla(-[a-z]+)?|etcd(ctl|utl)?|kube(ctl|adm)|systemctl|docker|curl|openssl|ssh|go) /;
 
-/** The text of a page of the manual, or of the README. */
+/** The text of a page of the manual, or of the repository's README. The manual's index is `./README.md`. */
 export function readPage(page: string): string {
   return readFileSync(new URL(page, page === 'README.md' ? root : docs), 'utf8').replaceAll('\r\n', '\n');
 }
@@ -25,7 +25,9 @@ export function readPage(page: string): string {
 export function shownCommands(): ShownCommand[] {
   const pages = [
     'README.md',
-    ...readdirSync(docs, { encoding: 'utf8', recursive: true }).filter((name) => name.endsWith('.md')),
+    ...readdirSync(docs, { encoding: 'utf8', recursive: true })
+      .filter((name) => name.endsWith('.md'))
+      .map((name) => (name === 'README.md' ? './README.md' : name)),
   ];
   return pages.flatMap((page) => commandsOf(page, readPage(page)));
 }

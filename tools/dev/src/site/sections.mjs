@@ -1,6 +1,6 @@
 // @ts-check
 // Which page of the manual belongs to which section of the navigation.
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 
 export const manual = 'packages/flotilla/docs';
@@ -14,53 +14,34 @@ export const examples = 'packages/flotilla/examples';
  */
 
 /**
- * The sections in their order. New pages in `concepts/`, `how-to/` and `reference/` need no line here.
+ * The sections as the manual's index has them. A heading begins a section, and each item of its list is a group, whose title is bold.
  * @param {string} root
  * @returns {Section[]}
  */
 export function sectionsOf(root) {
-  /** @param {string} names */
-  const named = (names) => names.split(' ').map((name) => `${manual}/${name}.md`);
-  /** @param {string} folder */
-  const within = (folder) => manualPages(root).filter((page) => page.startsWith(`${manual}/${folder}/`));
-  const comparison = `${manual}/how-to/coming-from-postgresql-redis-or-bullmq.md`;
-  return [
-    { title: 'Start', groups: [{ pages: ['README.md', ...named('getting-started database tour'), comparison] }] },
-    {
-      title: 'Concepts',
-      groups: [
-        {
-          pages: [
-            ...new Set([...named('concepts/cluster concepts/transaction'), ...within('concepts')]),
-            ...named('guarantees'),
-          ],
-        },
-        { title: 'Data', pages: named('collections indexes queries lists patches transactions changes migrations') },
-        { title: 'Jobs and coordination', pages: named('queues coordination discovery') },
-        { title: 'Performance', pages: named('latency nearby-reads overload tracing') },
-      ],
-    },
-    {
-      title: 'How-to',
-      groups: [
-        { pages: [...within('how-to').filter((page) => page !== comparison), ...named('web adapters')] },
-        { title: 'Examples', pages: filesIn(root, examples) },
-      ],
-    },
-    {
-      title: 'Operating',
-      groups: [
-        { title: 'Deploying', pages: named('production sizing security network helm upgrade') },
-        { title: 'Monitoring', pages: named('command-line console top troubleshooting') },
-        { title: 'Backup and recovery', pages: named('backup s3 undo erasure recovery damage') },
-        { title: 'Replacing etcd', pages: named('etcd kubernetes') },
-      ],
-    },
-    {
-      title: 'Reference',
-      groups: [{ pages: [...within('reference'), ...named('changelog contributing')] }],
-    },
-  ];
+  const index = `${manual}/README.md`;
+  /** @type {Record<string, { before?: Group[], after?: Group[] }>} What only the site lists. */
+  const additions = {
+    Start: { before: [{ pages: ['README.md', index] }] },
+    'How-to': { after: [{ title: 'Examples', pages: filesIn(root, examples) }] },
+  };
+  const [, ...sections] = readFileSync(join(root, index), 'utf8').split(/^## /m);
+  return sections.map((section) => {
+    const [heading = '', ...items] = section.split(/^- /m);
+    const title = heading.trim();
+    const { before = [], after = [] } = additions[title] ?? {};
+    return { title, groups: [...before, ...items.map(groupOf), ...after] };
+  });
+}
+
+/**
+ * @param {string} item
+ * @returns {Group}
+ */
+function groupOf(item) {
+  const title = /^\*\*(.+?):\*\*/.exec(item)?.[1];
+  const pages = [...item.matchAll(/\]\(([^)]+)\)/g)].map(([, link]) => `${manual}/${link}`);
+  return title === undefined ? { pages } : { title, pages };
 }
 
 /**
