@@ -13,7 +13,8 @@ const json = async <Answer>(url: string) => (await (await fetch(url)).json()) as
 
 describe.skipIf(hasNoBrowser)('the Data page in a real browser', { timeout: limitMs }, () => {
   const fixture = useConsole({ regionBytes: 8 * 1024 * 1024 });
-  const orders = () => fixture.sample.db.collection<object>('orders', { keys: 'tuple', values: 'structured' });
+  const orders = () =>
+    fixture.sample.db.collection<ReturnType<typeof order>>('orders', { keys: 'tuple', values: 'structured' });
   const order = (seq: number) => ({
     cents: 1_000 - seq,
     status: seq % 2 === 0 ? 'open' : 'paid',
