@@ -24,7 +24,11 @@ test('the commands create, keep, read, check and drop an index', async () => {
   expect(await run('put cy {"zip":"7","age":9}', 73)).toContain("index 'place'");
   expect(await run('index list')).toMatch(/users.+place.+zip, age.+yes.+ready/);
   expect(await run('index get place "7" 36')).toBe('ada\t{"zip":"7","age":36}\n');
+  expect(await run('index get place 7 --keys-only')).toBe('bob\nada\n');
+  // Beside numbers, typed digits are a number.
+  await run('put cy {"zip":8,"age":1}');
   expect(await run('index get place 7', 1)).toContain(`write '"7"'`);
+  await run('delete cy');
   expect(await run('index scan place --keys-only')).toBe('bob\nada\n');
   expect(await run('index scan place --start "7" --start 10 --keys-only')).toBe('ada\n');
   expect(await run('index check')).toBe('index place of users is whole: 2 of 2 keys indexed\n');
