@@ -1,7 +1,8 @@
 // A leader checks a transaction's reads in the step that commits its writes. The step does what a commit in two phases does, with latches in
 // the place of locks:
 //
-//   1. Before it latches, it passes the ranges that were read. From then on it notes which keys in them others write.
+//   1. Before it latches, it passes the ranges that were read, except those that it remembers to be untouched. From then on it notes which keys
+//      in them others write.
 //   2. It latches the written keys, keeps readers from them, and fetches the commit timestamp. Later writes commit beyond that timestamp.
 //   3. It waits for the writes under way that may change what was read up to that timestamp.
 //   4. It checks the keys that were read and those that it has noted, in the turn of its decision.
@@ -10,6 +11,7 @@
 import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isReservedKey, isReservedRange, keyText } from '@flotilla/region';
 import { expiryOf, holdsRange, laterOf, maxTimestamp } from '@flotilla/txn-format';
+import type { NameRange } from './commits/earliest-changes.ts';
 import { IntervalTree } from './commits/interval-tree.ts';
 import { fetchTimestamps } from './entries/step-timestamps.ts';
 import type { HeldKeys } from './latches.ts';
@@ -20,6 +22,7 @@ import type { RegionView } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
 import type { ReadVerdict } from './steps/prewrite.ts';
 import { findChange, findChangedKey } from './steps/scan.ts';
+import { remembers } from './watch/watched-region.ts';
 
 /** So many written keys in its ranges nearly always end a transaction. Further ones are not kept, and leave the check to the client. */
 const maxNotedKeys = 256;
@@ -110,21 +113,33 @@ export class ReadCheck {
     if (entered.type === 'refused') return entered.error;
     if (!ranges.every((range) => holdsRange(entered.value, range))) return undefined;
     const memory = knowledge.memory(entered.value);
-    if (ranges.length > 0) {
-      for (const range of ranges) this.#follow(range, memory);
+    const touched: kvrpcpb.ReadRange[] = [];
+    for (const range of ranges) {
+      const names = { from: keyText(range.startKey), to: keyText(range.endKey) || endOfNames };
+      this.#follow(range, names, memory);
+      if (this.#isUntouched(names, entered.value, memory)) this.#steps.hits.unreadRanges += 1;
+      else touched.push(range);
+    }
+    if (touched.length > 0) {
       // These may have been proposed already.
       await Promise.all(this.#holdersInRanges().map((held) => held.released()));
       const view = storage.view(contextOf(this.#request));
       if (view.type === 'refused') return view.error;
-      const refusal = await this.#pass(view.value, memory);
+      const refusal = await this.#pass(touched, view.value, memory);
       if (refusal !== undefined) return refusal;
     }
     this.#memory = memory;
     return undefined;
   }
 
-  #follow(range: kvrpcpb.ReadRange, { recent }: LeaderMemory): void {
-    const names = { from: keyText(range.startKey), to: keyText(range.endKey) || endOfNames };
+  /** Whether a pass would find nothing. The leader notes commits, locks and expiries before it proposes them, so no write under way escapes. */
+  #isUntouched(names: NameRange, view: RegionView, { locked, recent }: LeaderMemory): boolean {
+    const start = this.#request.startVersion;
+    if (!remembers(this.#steps, view, start) || locked.mayHaveLockOrExpiryIn(names)) return false;
+    return recent.commits.anyAfter(start, names) === 0n;
+  }
+
+  #follow(range: kvrpcpb.ReadRange, names: NameRange, { recent }: LeaderMemory): void {
     // A scan of other keys jumps over those of collections.
     const hidesReserved = !isReservedRange(range.startKey, range.endKey);
     const note = (name: string): void => {
@@ -142,9 +157,12 @@ export class ReadCheck {
   }
 
   /** No quorum confirms the leader here, since the commit is written for its term. */
-  async #pass(view: RegionView, { locked, tombstones }: LeaderMemory): Promise<errorpb.Error | undefined> {
+  async #pass(
+    ranges: readonly kvrpcpb.ReadRange[],
+    view: RegionView,
+    { locked, tombstones }: LeaderMemory,
+  ): Promise<errorpb.Error | undefined> {
     const steps = this.#steps;
-    const { ranges } = this.#reads;
     const question = { startVersion: this.#request.startVersion, version: anyCommit, passLocks: [] };
     const isExpired = (_key: Uint8Array, value: Uint8Array): boolean => {
       this.#firstExpiryMs = Math.min(this.#firstExpiryMs, expiryOf(value) ?? Number.POSITIVE_INFINITY);

@@ -70,6 +70,8 @@ export function createShortcutHits() {
     reservations: 0,
     /** Reads that `ConfirmedSnapshots` spared a quorum of their own. */
     confirmedSnapshots: 0,
+    /** Ranges of checked reads that needed no pass, since the leader remembered that nothing had happened in them. */
+    unreadRanges: 0,
     /** Entries and catalogs that lookups got with their rows. */
     followedRows: 0,
     /** Single writes whose rows `StepRows` has worked out. */

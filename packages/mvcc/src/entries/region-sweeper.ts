@@ -182,7 +182,8 @@ export class RegionSweeper {
     try {
       const page = await snapshot.scan('lock', { start, end, limit: limits.expiryMarksPerPage, maxBytes: 1024 * 1024 });
       const last = page.at(-1)?.key;
-      pass.noteRead({ start, end: last === undefined ? end : successorOf(last) }, lockedNamesIn(page));
+      for (const { key } of page) pass.noteRecord(key);
+      pass.noteRead({ start, end: last === undefined ? end : successorOf(last) });
       return page;
     } catch (error) {
       const damaged = error instanceof DamageError ? damagedPart(error, start, end) : undefined;
@@ -228,12 +229,6 @@ export class RegionSweeper {
     }
     return responses.at(-1)?.regionError === undefined;
   }
-}
-
-/** The `keyText` of the keys whose locks are among records of the lock family. */
-function lockedNamesIn(records: readonly KeyValue[]): string[] {
-  const keys = records.filter(({ key }) => !isMarkKey(key)).flatMap(({ key }) => userKeyOf(key) ?? []);
-  return keys.map((key) => keyText(key));
 }
 
 /** A part of a range of the lock family that is damaged, and not empty; `undefined` if the error names none. */

@@ -1,7 +1,10 @@
 import { compareKeys, keyText } from '@flotilla/region';
 import { assert, TransientMap } from '@flotilla/runtime';
+import { userKeyOf } from '@flotilla/txn-format';
+import type { NameRange } from '../commits/earliest-changes.ts';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
+import { isMarkKey } from '../records/expiry-mark.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
 import type { ShortcutHits } from '../transaction-stats.ts';
 
@@ -19,10 +22,14 @@ export interface Stretch {
 
 /** Tells the leader what a reader finds in the lock family, in a snapshot that is taken after the pass has begun. */
 export interface LockPass {
-  /** Takes in the `keyText` of all locked keys of a stretch. */
-  noteRead(stretch: Stretch, names: readonly string[]): void;
+  /** Takes in the key of a lock's or a mark's record. */
+  noteRecord(recordKey: Uint8Array): void;
+  /** Tells, once, that the records which were noted are all those of a stretch. */
+  noteRead(stretch: Stretch): void;
   end(): void;
 }
+
+const idlePass: LockPass = { noteRecord: () => {}, noteRead: () => {}, end: () => {} };
 
 /** One attempt to learn a region's locks. */
 interface Learning {
@@ -30,12 +37,16 @@ interface Learning {
   upTo: Uint8Array | undefined;
 }
 
+/** Among more locks than this, reading a short range is cheaper than a look at each of them. */
+const maxComparedLocks = 256;
+
 /**
  * The keys of one region that may be locked, by their `keyText`. Nearly all keys are not. Looking for a key's lock in the database costs a
  * scan as much as reading the key, and looking for a region's locks there means passing the marks of all its entries that expire.
  *
  * So the leader follows its own writes, and learns the earlier locks from the start of the region on. Whoever reads the lock family
- * where that knowledge ends extends it, for whatever purpose the reader has come.
+ * where that knowledge ends extends it, for whatever purpose the reader has come. On the way the leader learns between which keys
+ * the marks lie.
  */
 export class LockedKeys {
   readonly #range: Stretch;
@@ -48,6 +59,8 @@ export class LockedKeys {
   readonly #readings = new Set<Set<string>>();
   /** Writes are followed while there is one. Too many locks end an attempt, and the next pass begins another. */
   #learning: Learning | undefined;
+  /** Invariant: before `#learning.upTo`, every entry that expires lies from the first to the last of these. They never move inwards. */
+  #expiring: { first: string; last: string } | undefined;
   #isComplete = false;
   #requests = 0;
 
@@ -86,11 +99,18 @@ export class LockedKeys {
   beginPass(): LockPass {
     this.follow();
     const learning = this.#learning;
-    if (learning?.upTo === undefined || this.#isComplete) return { noteRead: () => {}, end: () => {} };
+    if (learning?.upTo === undefined || this.#isComplete) return idlePass;
+    const names: string[] = [];
     const unlocked = new Set<string>();
     this.#readings.add(unlocked);
     return {
-      noteRead: (stretch, names) => {
+      noteRecord: (recordKey) => {
+        const key = userKeyOf(recordKey);
+        if (key === undefined) return;
+        if (isMarkKey(recordKey)) this.#noteExpiring(keyText(key));
+        else names.push(keyText(key));
+      },
+      noteRead: (stretch) => {
         assert(this.#readings.has(unlocked), 'a pass tells what it has read before it ends');
         const found = names.filter((name) => !unlocked.has(name));
         if (learning === this.#learning) this.#extend(learning, stretch, found);
@@ -104,6 +124,13 @@ export class LockedKeys {
     if (!this.#isComplete || this.#names.has(name)) return true;
     this.#hits.lockedKeys += 1;
     return false;
+  }
+
+  /** False for a range that certainly has no lock and no entry that expires, and gets none by a write under way. */
+  mayHaveLockOrExpiryIn({ from, to }: NameRange): boolean {
+    if (!this.#isComplete || this.#names.size > maxComparedLocks) return true;
+    if (this.#expiring !== undefined && this.#expiring.first < to && this.#expiring.last >= from) return true;
+    return this.#names.values().some((name) => from <= name && name < to);
   }
 
   /** The keys that may be locked now or by a write under way; `undefined` while the region's locks are not known. */
@@ -126,8 +153,10 @@ export class LockedKeys {
   }
 
   /** To be called before a write is proposed. Returns the keys that are known to have had no lock, for `noteRefused`. */
-  noteProposed({ locked }: RecordChanges): readonly string[] {
+  noteProposed({ entries, locked }: RecordChanges): readonly string[] {
     if (this.#learning === undefined) return [];
+    for (const event of entries)
+      if (event.type === 'changed' && event.expiresAtMs !== undefined) this.#noteExpiring(event.name);
     const free = this.#isComplete ? locked.filter((name) => !this.#names.has(name)) : [];
     this.#add(locked);
     return free;
@@ -153,6 +182,12 @@ export class LockedKeys {
     learning.upTo = end;
     this.#isComplete = compareKeys(end, this.#range.end) >= 0;
     this.#add(names);
+  }
+
+  #noteExpiring(name: string): void {
+    this.#expiring ??= { first: name, last: name };
+    if (name < this.#expiring.first) this.#expiring.first = name;
+    if (name > this.#expiring.last) this.#expiring.last = name;
   }
 
   #add(names: readonly string[]): void {

@@ -34,7 +34,6 @@ export async function scanLocks(
   const range = rangeWithin(snapshot, startKey, endKey);
   const cursor = new RecordCursor(snapshot, 'lock', { ...range, isReverse: false, pagePairs: recordsPerTurn });
   const locks: kvrpcpb.LockInfo[] = [];
-  const names: string[] = [];
   // A key has up to two records, and the next request has to begin at a later key.
   const maxRecords = Math.max(2, query.maxRecords ?? Number.POSITIVE_INFINITY);
   let resumeKey: Uint8Array | undefined;
@@ -44,13 +43,13 @@ export async function scanLocks(
     if (record === undefined || locks.length >= limit) break;
     resumeKey = passed >= maxRecords ? userKeyOf(record.key) : undefined;
     if (resumeKey !== undefined) break;
+    pass.noteRecord(record.key);
     const key = isMarkKey(record.key) ? undefined : userKeyOf(record.key);
     if (key === undefined) continue;
-    names.push(keyText(key));
     const lock = decodeLock(record.value);
     if (isWanted(lock, query)) locks.push(lockInfoOf(key, lock));
   }
-  pass.noteRead({ start: range.start, end: cursor.current?.key ?? range.end }, names);
+  pass.noteRead({ start: range.start, end: cursor.current?.key ?? range.end });
   return kvrpcpb.ScanLocksResponse.create({ locks, resumeKey });
 }
 

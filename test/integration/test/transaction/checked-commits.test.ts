@@ -133,6 +133,69 @@ describe('with reads of a collection', () => {
   });
 });
 
+describe('a range that was read', () => {
+  const notesOf = (db: Client) => db.collection<number>('notes');
+
+  /** Commits a transaction that has read the notes from `m` to `p`, and tells whether the leader has read that range again. */
+  async function commitAfter(cluster: TestCluster, db: Client, meanwhile: () => Promise<unknown>) {
+    const tx = await cluster.run(db.begin(serializable));
+    await cluster.run(countOf(tx.in(notesOf(db)).scan({ start: 'm', end: 'p' })));
+    tx.put('b', 'mine');
+    await meanwhile();
+    const before = cluster.shortcuts.sums['unreadRanges'];
+    const outcome = await cluster.run(outcomeOf(tx.commit()));
+    return { outcome, isReadAgain: cluster.shortcuts.sums['unreadRanges'] === before };
+  }
+
+  async function start(cluster: TestCluster) {
+    const db = clientOf(cluster, 'client');
+    // A leader learns its region's locks after some requests.
+    const busy = async () => {
+      for (let round = 0; round < 20; round += 1) await cluster.run(notesOf(db).put('n', round));
+      await cluster.sleep(1_000);
+    };
+    await busy();
+    return { busy, db, put: (key: string, options = {}) => cluster.run(notesOf(db).put(key, 1, options)) };
+  }
+
+  test('is read again only after a commit in it', async () => {
+    await using cluster = await TestCluster.start(1);
+    const { db, put } = await start(cluster);
+    expect(await commitAfter(cluster, db, () => put('p'))).toEqual({ outcome: 'committed', isReadAgain: false });
+    expect(await commitAfter(cluster, db, () => put('m'))).toEqual({ outcome: 'conflict', isReadAgain: true });
+  });
+
+  test('is read again if the leader has forgotten a commit in it', async () => {
+    await using cluster = await TestCluster.start(1);
+    const { db, put } = await start(cluster);
+    const others = Array.from({ length: 1_100 }, (_, at) => ({ type: 'put' as const, key: `z${at}`, value: at }));
+    const meanwhile = () => put('o').then(() => cluster.run(notesOf(db).batch(others)));
+    expect(await commitAfter(cluster, db, meanwhile)).toEqual({ outcome: 'conflict', isReadAgain: true });
+  });
+
+  test('is read again if it has a lock', async () => {
+    await using cluster = await TestCluster.start(1);
+    const { db } = await start(cluster);
+    const lock = async () => cluster.run((await cluster.run(db.begin())).in(notesOf(db)).getForUpdate('o'));
+    expect(await commitAfter(cluster, db, lock)).toEqual({ outcome: 'committed', isReadAgain: true });
+  });
+
+  test.each(['the leader', 'an earlier leader'])(
+    'is read again if %s has given an entry in it an expiry',
+    async (who) => {
+      await using cluster = await TestCluster.start(3);
+      const { busy, db, put } = await start(cluster);
+      await put('q', { ttlMs: 600_000 });
+      expect(await commitAfter(cluster, db, async () => {})).toEqual({ outcome: 'committed', isReadAgain: false });
+      await put('m', { ttlMs: 60_000 });
+      if (who === 'an earlier leader') await cluster.crash(await cluster.awaitLeader());
+      await busy();
+      const expire = async () => (await cluster.awaitLeader()).runtime.clock.jumpWall(61_000);
+      expect(await commitAfter(cluster, db, expire)).toEqual({ outcome: 'conflict', isReadAgain: true });
+    },
+  );
+});
+
 describe.each([1, 3])('callers that commit at the same time on %i stores', (stores) => {
   /** Each of eight clients begins and reads, and then commits after a pause of its own. */
   async function race(

@@ -17,6 +17,24 @@ export const checkedCommitMutants: readonly Mutant[] = [
     edits: [{ module, find: 'this.#found ??= await', replace: 'await' }],
   },
   {
+    id: 'written-range-taken-for-untouched',
+    description: 'a leader leaves out the pass of a range in which it remembers a commit',
+    profile: 'scenes',
+    edits: [{ module, find: 'recent.commits.anyAfter(start, names) === 0n', replace: 'true' }],
+  },
+  {
+    id: 'forgotten-commits-taken-for-none',
+    description: 'a leader leaves out the pass of a range although it does not remember all commits since the start',
+    profile: 'scenes',
+    edits: [{ module, find: '!remembers(this.#steps, view, start)', replace: 'false' }],
+  },
+  {
+    id: 'locked-range-taken-for-untouched',
+    description: 'a leader leaves out the pass of a range that has a lock or an entry that expires',
+    profile: 'scenes',
+    edits: [{ module, find: 'locked.mayHaveLockOrExpiryIn(names)', replace: 'false' }],
+  },
+  {
     id: 'phantom-behind-the-pass',
     description: 'a leader overlooks what is written into a range between its pass and its decision',
     profile: 'scenes',
