@@ -21,6 +21,9 @@ export interface HeldKeys {
 /** Invariant: no queue is empty, its first request holds the key, and any two requests have the same order in all queues. */
 type Queues = TransientMap<string, LatchRequest[]>;
 
+/** The requests that are first in any queue, each as its own value. */
+type Firsts = TransientMap<LatchRequest, LatchRequest>;
+
 /** A request's position in the wait queue of each of its keys. */
 class LatchRequest implements HeldKeys {
   readonly names: string[] = [];
@@ -31,12 +34,14 @@ class LatchRequest implements HeldKeys {
   behind = 0;
   proceed: ((held: HeldKeys) => void) | undefined;
   readonly #queues: Queues;
+  readonly #firsts: Firsts;
   #named = 0;
   #released: Promise<void> | undefined;
   #onRelease: (() => void) | undefined;
 
-  constructor(queues: Queues) {
+  constructor(queues: Queues, firsts: Firsts) {
     this.#queues = queues;
+    this.#firsts = firsts;
   }
 
   holds(name: string): boolean {
@@ -51,6 +56,7 @@ class LatchRequest implements HeldKeys {
   add(name: string): boolean {
     if (this.#queues.has(name)) return this.holds(name);
     this.#queues.set(name, [this]);
+    this.#firsts.set(this, this);
     this.names.push(name);
     return true;
   }
@@ -64,6 +70,7 @@ class LatchRequest implements HeldKeys {
 
   release(): void {
     this.#onRelease?.();
+    this.#firsts.delete(this);
     for (const name of this.names) {
       const queue = this.#queues.get(name);
       assert(queue?.[0] === this, 'latches are released once, by their holder');
@@ -73,6 +80,7 @@ class LatchRequest implements HeldKeys {
       }
       queue.shift();
       const next = queue[0] as LatchRequest;
+      this.#firsts.set(next, next);
       next.behind -= 1;
       if (next.behind === 0) next.proceed?.(next);
     }
@@ -85,10 +93,11 @@ class LatchRequest implements HeldKeys {
  */
 export class Latches {
   readonly #queues: Queues = new TransientMap();
+  readonly #firsts: Firsts = new TransientMap();
 
   /** The keys once no earlier request holds any of them: at once where that is so already. */
   acquire(keys: readonly Uint8Array[]): HeldKeys | Promise<HeldKeys> {
-    const request = new LatchRequest(this.#queues);
+    const request = new LatchRequest(this.#queues, this.#firsts);
     for (const key of keys) {
       const name = keyText(key);
       const queue = this.#queues.get(name);
@@ -103,6 +112,7 @@ export class Latches {
         queue.push(request);
       }
     }
+    if (request.behind < request.names.length) this.#firsts.set(request, request);
     if (request.behind === 0) return request;
     return new Promise((resolve) => {
       request.proceed = resolve;
@@ -114,14 +124,14 @@ export class Latches {
     return this.#queues.has(name);
   }
 
-  /** The request that is first in a key's queue. */
-  firstOf(key: Uint8Array): HeldKeys | undefined {
-    return this.#queues.size === 0 ? undefined : this.#queues.get(keyText(key))?.[0];
+  /** The request that is first in a key's queue. `name` is the key's `keyText`, if the caller has that. */
+  firstOf(key: Uint8Array, name?: string): HeldKeys | undefined {
+    return this.#queues.size === 0 ? undefined : this.#queues.get(name ?? keyText(key))?.[0];
   }
 
   /** The requests that are first in any queue. */
   firsts(): HeldKeys[] {
-    return [...new Set(this.#queues.values().map((queue) => queue[0] as LatchRequest))];
+    return this.#firsts.values();
   }
 
   /** Resolves once those who hold keys now have released them. */

@@ -21,7 +21,7 @@ import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { RegionView } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
 import type { ReadVerdict } from './steps/prewrite.ts';
-import { findChange, findChangedKey } from './steps/scan.ts';
+import { byName, findChange, findChangedKey } from './steps/scan.ts';
 import { remembers } from './watch/watched-region.ts';
 
 /** So many written keys in its ranges nearly always end a transaction. Further ones are not kept, and leave the check to the client. */
@@ -40,6 +40,7 @@ export class ReadCheck {
   readonly #steps: RegionSteps;
   readonly #request: kvrpcpb.PrewriteRequest;
   readonly #reads: kvrpcpb.CheckedReads;
+  readonly #keys: ReadonlyMap<string, Uint8Array>;
   readonly #ranges = new IntervalTree<kvrpcpb.ReadRange>();
   readonly #stops: (() => void)[] = [];
   /** The keys in the ranges that were written or locked since the pass began, by their `keyText`. */
@@ -55,6 +56,7 @@ export class ReadCheck {
     this.#steps = steps;
     this.#request = request;
     this.#reads = reads;
+    this.#keys = byName(reads.keys);
   }
 
   /** Runs the prewrite's step once the ranges are passed. The step calls `whenLatched` and `verdict`. */
@@ -85,7 +87,7 @@ export class ReadCheck {
     if (commit === 0n) return;
     maxReadTs.raise(commit);
     const writers = new Set(this.#holdersInRanges());
-    for (const key of this.#reads.keys) writers.add(latches.firstOf(key) ?? held);
+    for (const [name, key] of this.#keys) writers.add(latches.firstOf(key, name) ?? held);
     writers.delete(held);
     if (writers.size > 0) await Promise.all([...writers].map((writer) => outlast(writer, commit)));
     this.#commit = commit;
@@ -97,9 +99,9 @@ export class ReadCheck {
     const commit = this.#commit;
     if (this.#found !== undefined) return verdictOn(this.#found, this.#request);
     if (commit === undefined || steps.knowledge.memory(view) !== this.#memory) return undecided;
-    const keys = [...this.#reads.keys, ...this.#noted.values()];
-    const question = { keys, startVersion: this.#request.startVersion, version: commit, passLocks: [] };
-    const error = findChangedKey(question, scope, (_key, value) => steps.hasExpired(value));
+    const keys = [...this.#keys, ...this.#noted];
+    const question = { startVersion: this.#request.startVersion, version: commit, passLocks: [] };
+    const error = findChangedKey(keys, question, scope, (_key, value) => steps.hasExpired(value));
     if (error !== undefined) return verdictOn(error, this.#request);
     const isKnown = this.#noted.size < maxNotedKeys && steps.nowMs() < this.#firstExpiryMs;
     return isKnown ? { type: 'unchanged', commit } : undecided;

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { DamageError } from '@flotilla/engine';
 import { type errorpb, kvrpcpb } from '@flotilla/protocol';
-import { isEntryKey } from '@flotilla/region';
+import { isEntryKey, keyText } from '@flotilla/region';
 import { laterOf, leaderTimestamp } from '@flotilla/txn-format';
 import { AnswerRoom } from './answer-room.ts';
 import { CommitWait } from './commit-wait.ts';
@@ -117,7 +117,8 @@ export class SnapshotReads {
     if (seen.type === 'refused') return refusal(seen.error);
     if (gets.length > 0) seen.value.meter?.noteRequest('read', gets, spanOfGet);
     if (scans.length > 0) seen.value.meter?.noteRequest('scan', scans, spanOfScan);
-    const waiting = this.#awaitSnapshots(reads, seen.value);
+    const names = gets.map(({ key }) => keyText(key));
+    const waiting = this.#awaitSnapshots(reads, names, seen.value);
     if (waiting !== undefined) {
       const regionError = await waiting;
       if (regionError !== undefined) return refusal(regionError);
@@ -128,7 +129,7 @@ export class SnapshotReads {
     const view = types.isPromise(prepared) ? this.#view(context) : steps.withSafePoint(prepared);
     if (view.type === 'refused') return refusal(view.error);
     const wait = new CommitWait(steps, context);
-    const getting = gets.length === 0 ? undefined : this.#getAll(reads, view.value, wait);
+    const getting = gets.length === 0 ? undefined : this.#getAll(reads, names, view.value, wait);
     if (getting !== undefined && scans.length === 0) return await getting;
     const scanning = scans.map((scan) => this.#scanView(scan, reads, view.value, wait));
     const isAlone = getting === undefined && scans.length === 1;
@@ -148,6 +149,7 @@ export class SnapshotReads {
    */
   #awaitSnapshots(
     { context, gets, room, scans }: Reads,
+    names: readonly string[],
     view: RegionView,
   ): Promise<errorpb.Error | undefined> | undefined {
     const { maxReadTs } = this.#steps;
@@ -158,22 +160,29 @@ export class SnapshotReads {
       latest = laterOf(latest, version);
       if (write !== undefined) writes.push(write);
     };
-    for (const { key, version } of gets) note(version, maxReadTs.beforeKey(key, version));
+    gets.forEach(({ key, version }, at) => {
+      note(version, maxReadTs.beforeKey(key, version, names[at]));
+    });
     for (const { endKey, startKey, version } of scans) note(version, maxReadTs.beforeRange(startKey, endKey, version));
     const needsNoQuorum = (room === undefined && gets[0]?.isUnconfirmed === true) || view.confirmAtOnce?.() === true;
     const confirming = needsNoQuorum ? undefined : this.#confirmed.confirm(context, view, latest);
     return writes.length === 0 ? confirming : Promise.all([confirming, ...writes]).then(([error]) => error);
   }
 
-  /** Reads all keys from one view, unless one of them has to wait. */
-  async #getAll({ context, gets, room }: Reads, view: RegionView, wait: CommitWait): Promise<Answers> {
+  /** Reads all keys from one view, unless one of them has to wait. `names` has their `keyText`. */
+  async #getAll(
+    { context, gets, room }: Reads,
+    names: readonly string[],
+    view: RegionView,
+    wait: CommitWait,
+  ): Promise<Answers> {
     const steps = this.#steps;
     const answers: kvrpcpb.GetResponse[] = [];
     const expired: Uint8Array[] = [];
     let scope = steps.scopeOf(view);
     while (answers.length < gets.length) {
       const request = gets[answers.length] as kvrpcpb.GetRequest;
-      let response = readKey(request, scope);
+      let response = readKey(request, scope, names[answers.length]);
       if (
         response === undefined ||
         (response.error !== undefined && CommitWait.isWorthwhile(request, response.error))

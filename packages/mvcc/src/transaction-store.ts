@@ -29,7 +29,7 @@ import { commit, commitEach, resolveKey } from './steps/commit.ts';
 import { checkSecondaryLocks, heartBeat } from './steps/liveness.ts';
 import { pessimisticLock, pessimisticRollback } from './steps/pessimistic.ts';
 import { batchRollback } from './steps/rollback.ts';
-import { findChange, findChangedKey } from './steps/scan.ts';
+import { byName, findChange, findChangedKey } from './steps/scan.ts';
 import { checkTxnStatus } from './steps/status.ts';
 import type { StoreHooks } from './store-hooks.ts';
 import { StoreLockDiagnostics } from './store-lock-diagnostics.ts';
@@ -383,7 +383,7 @@ export class TransactionStore {
         const view = this.#steps.withSafePoint(this.#steps.storage.view(contextOf(request)));
         if (view.type === 'refused') return kvrpcpb.ValidateReadsResponse.create({ regionError: view.error });
         return kvrpcpb.ValidateReadsResponse.create({
-          error: findChangedKey(request, this.#steps.scopeOf(view.value), isExpired),
+          error: findChangedKey(byName(keys), request, this.#steps.scopeOf(view.value), isExpired),
         });
       })
       .then(this.#counts.noteFailure);

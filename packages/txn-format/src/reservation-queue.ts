@@ -102,9 +102,11 @@ export class ReservationQueue {
 
   /** The held reservations that a write of the key with this `keyText` would disturb, the oldest first. */
   holdersOf(name: string): ReservationPlace[] {
-    const scanners = heldIn(this.#scanners).filter(({ ranges }) => reachInto(ranges, [name]));
-    const holders = [...heldIn(this.#writers.get(name)), ...heldIn(this.#readers.get(name)), ...scanners];
-    return holders.sort((one, other) => (isBefore(one, other) ? -1 : 1));
+    const holders: Place[] = [];
+    addHeld(holders, this.#writers.get(name));
+    addHeld(holders, this.#readers.get(name));
+    addHeld(holders, this.#scanners, name);
+    return holders.length < 2 ? holders : holders.sort((one, other) => (isBefore(one, other) ? -1 : 1));
   }
 
   /** The held reservations that have the keys which a waiting reservation writes. Without any, the held reservation to which its wait leads. */
@@ -187,9 +189,13 @@ function positionOf(place: Place, list: readonly Place[]): number {
   return firstWhere(0, list.length, (at) => !isBefore(list[at] as Place, place));
 }
 
-function heldIn(list: readonly Place[] = []): Place[] {
-  const count = firstWhere(0, list.length, (at) => !(list[at] as Place).isHeld);
-  return list.slice(0, count);
+/** Adds the held places of a list; with `scanned`, only those whose ranges have that name. */
+function addHeld(holders: Place[], list: readonly Place[] | undefined, scanned?: string): void {
+  if (list === undefined) return;
+  for (const place of list) {
+    if (!place.isHeld) return;
+    if (scanned === undefined || reachInto(place.ranges, [scanned])) holders.push(place);
+  }
 }
 
 /** The last place of another owner before `place` in a list, among those for which `conflicts` holds. */

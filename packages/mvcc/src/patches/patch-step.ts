@@ -9,7 +9,7 @@ import { storedIn } from '../entries/entry-step.ts';
 import type { LeaderFacts } from '../entries/step-timestamps.ts';
 import { conflictError, lockedError, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
-import type { RequestScope } from '../request-scope.ts';
+import { lastOfEach, type RequestScope } from '../request-scope.ts';
 import { prewrite, type ReadVerdict } from '../steps/prewrite.ts';
 
 type Request = kvrpcpb.PrewriteRequest;
@@ -138,7 +138,7 @@ export class PatchStep {
 
   #changeOfReads(request: Request): PatchOutcome | undefined {
     if (!hasReads(request)) return undefined;
-    if (request.reads?.keys.some((key) => this.#written.has(keyText(key)))) return 'later';
+    if (this.#written.size > 0 && request.reads?.keys.some((key) => this.#written.has(keyText(key)))) return 'later';
     const verdict = this.#facts.checkReads(request);
     if (verdict.type === 'unchanged') return undefined;
     return verdict.type === 'refused' ? create({ errors: [verdict.error] }) : leftToLocks();
@@ -214,7 +214,7 @@ export function isWhole({ mutations, reads, tryOnePc }: Request): boolean {
   return (
     (tryOnePc || reads !== undefined) &&
     areEntries &&
-    new Set(mutations.map(({ key }) => keyText(key))).size === mutations.length
+    lastOfEach(mutations, ({ key }) => key).length === mutations.length
   );
 }
 

@@ -13,7 +13,7 @@ import type { RequestScope } from '../request-scope.ts';
 import { notePrewrite } from '../request-span.ts';
 import type { Writer } from '../reservations/key-reservations.ts';
 import type { ReadVerdict } from '../steps/prewrite.ts';
-import { findChangedKey } from '../steps/scan.ts';
+import { byName, findChangedKey } from '../steps/scan.ts';
 import { hasReads, isWhole, leftToLocks, type PatchOutcome, PatchStep } from './patch-step.ts';
 
 type Request = kvrpcpb.PrewriteRequest;
@@ -137,13 +137,9 @@ export class PatchWriter {
 
   /** What has become of read keys that are latched. */
   #verdictOnKeys(request: Request, commit: bigint, scope: RequestScope): ReadVerdict {
-    const question = {
-      keys: request.reads?.keys ?? [],
-      startVersion: request.startVersion,
-      version: commit,
-      passLocks: [],
-    };
-    const error = findChangedKey(question, scope, (_key, value) => this.#steps.hasExpired(value));
+    const keys = byName(request.reads?.keys ?? []);
+    const question = { startVersion: request.startVersion, version: commit, passLocks: [] };
+    const error = findChangedKey(keys, question, scope, (_key, value) => this.#steps.hasExpired(value));
     return error === undefined ? { type: 'unchanged', commit } : verdictOn(error, request);
   }
 }

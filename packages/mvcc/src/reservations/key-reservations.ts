@@ -285,10 +285,12 @@ export class KeyReservations {
     name: string,
   ): { readonly reservation: RegionReservation; readonly place: ReservationPlace }[] {
     const region = this.#regions.get(regionId);
-    return (region?.queue.holdersOf(name) ?? []).flatMap((place) => {
+    const holders = [];
+    for (const place of region?.queue.holdersOf(name) ?? []) {
       const reservation = region?.byId.get(place.owner);
-      return reservation?.state === 'live' ? { reservation, place } : [];
-    });
+      if (reservation?.state === 'live') holders.push({ reservation, place });
+    }
+    return holders;
   }
 }
 

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { kvrpcpb } from '@flotilla/protocol';
-import { isEntryKey } from '@flotilla/region';
+import { isEntryKey, keyText } from '@flotilla/region';
 import type { Clock } from '@flotilla/runtime';
 import { bytesOfPair, conflictError, lockedError } from '../key-error.ts';
 import type { TransactionLimits } from '../limits.ts';
@@ -12,7 +12,7 @@ import { LongValues } from '../records/long-values.ts';
 import { valueIn } from '../records/version-search.ts';
 import type { Version } from '../records/write-record.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
-import { distinctKeys, type RequestScope } from '../request-scope.ts';
+import type { RequestScope } from '../request-scope.ts';
 import { LiveWalk } from './live-walk.ts';
 import { isBlocking, type ReaderView, snapshotRefusal } from './read.ts';
 
@@ -226,16 +226,24 @@ export async function findChange(
   return undefined;
 }
 
-/** The same for the single keys of a request. Below the safe point a change may have been collected, so the request is refused. */
+/** Each key once, by its `keyText`. */
+export function byName(keys: readonly Uint8Array[]): Map<string, Uint8Array> {
+  const named = new Map<string, Uint8Array>();
+  for (const key of keys) named.set(keyText(key), key);
+  return named;
+}
+
+/** As `findChange`, for single keys with their `keyText`. Below the safe point a change may have been collected, so the request is refused. */
 export function findChangedKey(
-  request: Pick<kvrpcpb.ValidateReadsRequest, 'keys' | 'startVersion' | 'version' | 'passLocks'>,
+  keys: Iterable<readonly [string, Uint8Array]>,
+  request: Pick<kvrpcpb.ValidateReadsRequest, 'startVersion' | 'version' | 'passLocks'>,
   scope: RequestScope,
   isExpired: ExpiryCheck,
 ): kvrpcpb.KeyError | undefined {
-  const { keys, passLocks, startVersion, version } = request;
+  const { passLocks, startVersion, version } = request;
   const reader = { version, passLocks: [...passLocks, startVersion] };
-  for (const key of distinctKeys(keys)) {
-    const records = scope.records(key);
+  for (const [name, key] of keys) {
+    const records = scope.records(key, name);
     const picked = records.newest.commit > startVersion ? records.newestDataUpTo(version) : undefined;
     const error = changeOf({ key, lock: records.lock, picked }, startVersion, reader);
     if (error !== undefined) return error;

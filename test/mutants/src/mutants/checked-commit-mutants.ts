@@ -8,7 +8,7 @@ export const checkedCommitMutants: readonly Mutant[] = [
     id: 'read-keys-unchecked',
     description: 'a leader commits without a look at the keys that were read',
     profile: 'scenes',
-    edits: [{ module, find: '[...this.#reads.keys, ...this.#noted.values()]', replace: '[...this.#noted.values()]' }],
+    edits: [{ module, find: '[...this.#keys, ...this.#noted]', replace: '[...this.#noted]' }],
   },
   {
     id: 'read-ranges-unchecked',
