@@ -10,6 +10,7 @@ import { requireEqual, type Scene } from './scene.ts';
 const rounds = 48;
 /** In so many last rounds a range goes on in another region, of which the clients have not heard. */
 const splitRounds = 8;
+const unwatchedCommits = 8;
 const callers = [0, 1, 2, 3];
 const reading = ['keys', 'range', 'where'] as const;
 const ways = [...reading, 'keys', 'put', 'across regions'] as const;
@@ -28,6 +29,7 @@ interface Seat {
 export const racingCheckedCommits: Scene = {
   description:
     'serializable transactions in one region race with each other, with single writes and with commits across regions',
+  options: { transactionLimits: { unwatchedCommits } },
   async play({ cluster, random }) {
     await cluster.grow(3);
     delayTimestamps(cluster, random);
@@ -72,8 +74,33 @@ export const racingCheckedCommits: Scene = {
         requireEqual(`the count that the transaction of ${key} has committed`, value.seen ?? earlier, earlier);
       }
     }
+    await changesOutsideCommitList(cluster);
   },
 };
+
+/** A range has changed although the leader's list of commits has none of its keys. */
+async function changesOutsideCommitList(cluster: TestCluster): Promise<void> {
+  const client = cluster.createTransactionClient('the late caller');
+  const desks = client.collection<number>('desks');
+  const writeOthers = async () => {
+    for (let at = 0; at <= 2 * unwatchedCommits; at += 1) await desks.put(`other ${at}`, at);
+  };
+  const requireConflict = async (what: string, prefix: string, change: () => Promise<unknown>) => {
+    const tx = await client.begin({ isolation: 'serializable' });
+    tx.in(desks).put('count', await tx.in(desks).count({ prefix }));
+    await change();
+    const outcome = await tx.commit().catch((error: TransactionError) => error.code);
+    requireEqual(`a commit after ${what} in its range`, outcome, 'conflict');
+  };
+  // By these writes the leader also learns its region's locks.
+  await cluster.run(writeOthers());
+  await cluster.run(requireConflict('a forgotten write', 'a', () => desks.put('a', 1).then(writeOthers)));
+  await cluster.run(desks.put('b', 1, { ttlMs: 60_000 }));
+  const expire = async () => {
+    for (const { runtime } of cluster.nodes) runtime.clock.jumpWall(61_000);
+  };
+  await cluster.run(requireConflict('an expiry', 'b', expire));
+}
 
 /** Timestamps take time, in which other writes pass a commit that is being checked. Such a commit asks for two. */
 function delayTimestamps({ clock, scheduler }: TestCluster, random: Random): void {
