@@ -10,6 +10,7 @@ const minute = 60_000;
 /** What programs print, by the page and the example's place in it. */
 const outputs: Readonly<Record<string, string>> = {
   'README.md 1': "{ name: 'Ada', email: 'ada@example.org' }\nwelcome, ada@example.org\n",
+  'README.md 3': 'Endurance\n',
   'packages/flotilla/docs/changes.md 1': 'channel deck has 1\nmessage 1 says ahoy\n',
   'packages/flotilla/docs/collections.md 1': '1042 Endurance\n',
   'packages/flotilla/docs/collections.md 2': '{ price: 1250 }\n',
