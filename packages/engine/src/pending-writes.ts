@@ -115,7 +115,7 @@ export class PendingWrites {
     let batch = this.#added - this.#unread.length;
     for (const unread of this.#unread) {
       batch += 1;
-      const sorted = SortedBatch.of(unread, this.#keysPerSortedPage);
+      const sorted = SortedBatch.of(unread.operations, this.#keysPerSortedPage);
       if (sorted === undefined) this.#enterInOpen(unread, batch);
       else {
         this.#open = undefined;
