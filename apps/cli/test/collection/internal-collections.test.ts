@@ -46,6 +46,8 @@ test("no command changes a queue's records, and each names the right way", async
     expect(await run(line, 64)).toContain('flotilla queue remove mails ID');
   }
   expect(await records()).toEqual(before);
+  // A restore of the whole queue gets as far as its source.
+  expect(await run('restore saved.backup --in queue:mails --replace', 64)).toContain('saved.backup');
   expect(await run(`txn --in queue:mails ${await fileOf('get.txt', 'get id/welcome\n')}`, 0)).toMatch(
     /^id\/welcome\t./,
   );

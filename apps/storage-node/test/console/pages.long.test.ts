@@ -1,52 +1,27 @@
-import { once } from 'node:events';
-import { createServer, request as httpRequest } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { FramedStoreChannels } from '@flotilla/client';
 import type { Glance } from '@flotilla/console';
 import { flotillapb } from '@flotilla/protocol';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { hasNoBrowser, limitMs, type SampleClients, type SampleCluster, until, useConsole } from './console-fixture.ts';
+import { startReverseProxy } from './reverse-proxy.ts';
 // @ts-expect-error A module without types, as scripts use it, too.
-import { browserPath, openBrowser } from '../../../discovery/test/browser.mjs';
-// @ts-expect-error A module without types, as scripts use it, too.
-import { until } from '../../../discovery/test/sample-registry.mjs';
-// @ts-expect-error A module without types, as scripts use it, too.
-import { openConsolePage } from './console-page.mjs';
-// @ts-expect-error A module without types, as scripts use it, too.
-import { connectSample, startSampleCluster, startSampleCoordination, startSampleTraffic } from './sample-cluster.mjs';
+import { startSampleCoordination, startSampleTraffic } from './sample-cluster.mjs';
 
-const limitMs = 120_000;
-
-if (browserPath === undefined) process.stderr.write('skipped: the console needs Chromium to be tested\n');
-
-describe.skipIf(browserPath === undefined)('the console in a real browser', () => {
-  let cluster: Awaited<ReturnType<typeof startSampleCluster>>;
-  let sample: Awaited<ReturnType<typeof connectSample>>;
-  let browser: Awaited<ReturnType<typeof openBrowser>>;
+describe.skipIf(hasNoBrowser)('the console in a real browser', () => {
+  const fixture = useConsole();
+  const { open } = fixture;
+  let cluster: SampleCluster;
+  let sample: SampleClients;
   const ends: (() => Promise<void>)[] = [];
 
   beforeAll(async () => {
-    cluster = await startSampleCluster();
-    ends.push(cluster.stop);
-    sample = await connectSample(cluster);
+    ({ cluster, sample } = fixture);
     const coordination = await startSampleCoordination(sample);
-    ends.push(sample.close, startSampleTraffic(sample.client, 50), coordination.stop);
-    browser = await openBrowser();
-    ends.push(() => browser.close());
+    ends.push(coordination.stop, startSampleTraffic(sample.client, 50));
   }, limitMs);
   afterAll(async () => {
-    for (const end of ends.reverse()) await end();
+    for (const end of ends) await end();
   }, limitMs);
-
-  /** Opens a page of the first node, and sees at the end whether it has something to complain about. */
-  async function open(path: string) {
-    const { page, complaints } = await openConsolePage(browser, cluster.urls[0], path, limitMs);
-    onTestFinished(async () => {
-      const found = await complaints();
-      await page.close();
-      expect(found).toEqual([]);
-    }, limitMs);
-    return page;
-  }
 
   async function glance(url: string): Promise<Glance> {
     return (await (await fetch(`${url}/api/glance`)).json()) as Glance;
@@ -54,7 +29,7 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
 
   /** The store of the node that is killed, while it is there. */
   async function thirdStoreId(): Promise<number> {
-    return (await glance(cluster.urls[2])).stores.find(({ isHere }) => isHere)?.id ?? 0;
+    return (await glance(cluster.urls[2] as string)).stores.find(({ isHere }) => isHere)?.id ?? 0;
   }
 
   /** Kills the third node for as long as `look` takes, and waits until its store is there again. */
@@ -63,7 +38,7 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
     const isSeenAs = (state: string) => async (): Promise<boolean> => {
       return (await glance(cluster.urls[0])).stores.some((store) => store.id === id && store.state === state);
     };
-    cluster.children[3].kill('SIGKILL');
+    cluster.children[3]?.kill('SIGKILL');
     await until(isSeenAs('silent'));
     await look();
     cluster.startNode(3);
@@ -98,7 +73,7 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
           ['top', 'did not answer, so its calls are missing'],
           ['top', '(raw keys)'],
           ['coordination', 'mailer-7'],
-        ]) {
+        ] as const) {
           await page.goto(`${cluster.urls[0]}/#/${path}`);
           await page.getByText(text).first().waitFor();
         }
@@ -144,7 +119,7 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
     async () => {
       const page = await open('why');
       await page.getByRole('heading', { name: 'balance-region' }).waitFor();
-      const began = Date.parse(await page.locator('.operators time').first().getAttribute('datetime'));
+      const began = Date.parse((await page.locator('.operators time').first().getAttribute('datetime')) ?? '');
       expect(began).toBeGreaterThan(performance.timeOrigin);
       await page.getByRole('combobox', { name: 'Setting' }).selectOption('maxReplicas');
       await page.getByRole('textbox', { name: 'Value' }).fill('1');
@@ -274,7 +249,7 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       const name = 'a:b/<c> 100%';
       const orders = sample.db.collection(name);
       const version = await orders.put('1042', 'Endurance', { ttlMs: 86_400_000 });
-      const { expiresAt } = await orders.getEntry('1042');
+      const expiresAt = (await orders.getEntry('1042'))?.expiresAt;
       const page = await open('data');
       const save = async (value: string): Promise<void> => {
         await page.getByRole('textbox', { name: 'Value' }).fill(value);
@@ -409,7 +384,7 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
   test(
     'says that its node hangs, or why it refuses, and disconnects while it is hidden',
     async () => {
-      const page = await browser.newPage();
+      const page = await fixture.browser.newPage();
       page.setDefaultTimeout(limitMs);
       onTestFinished(() => page.close());
       const setHidden = (value: boolean) =>
@@ -436,29 +411,13 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
   test(
     'works under the path prefix of a reverse proxy',
     async () => {
-      const missed: string[] = [];
-      const proxy = createServer((asked, answer) => {
-        const { headers, method, url = '' } = asked;
-        if (!url.startsWith('/flotilla/')) missed.push(url);
-        const forwarded = httpRequest(cluster.urls[0] + url.replace('/flotilla', ''), { headers, method }, (given) => {
-          given.pipe(answer.writeHead(given.statusCode ?? 502, given.headers));
-        });
-        answer.once('close', () => forwarded.destroy());
-        asked.pipe(forwarded.on('error', () => answer.destroy()));
-      });
-      await once(proxy.listen(0, '127.0.0.1'), 'listening');
-      const page = await browser.newPage();
-      page.setDefaultTimeout(limitMs);
-      onTestFinished(async () => {
-        await page.close();
-        proxy.close().closeAllConnections();
-      }, limitMs);
-      await page.goto(`http://127.0.0.1:${(proxy.address() as AddressInfo).port}/flotilla/#/why`);
+      const proxy = await startReverseProxy(cluster.urls[0]);
+      const page = await fixture.openAt(proxy.url, 'why');
       await page.getByRole('button', { name: 'Show what it would move' }).click();
       await page.getByText('Nothing has been changed.').waitFor();
       await page.getByRole('link', { name: 'Data' }).click();
       await page.getByRole('button', { name: 'New key' }).waitFor();
-      expect(missed).toEqual([]);
+      expect(proxy.missed).toEqual([]);
     },
     limitMs,
   );
