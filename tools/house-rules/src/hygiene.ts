@@ -8,13 +8,19 @@ const forbidden: readonly (readonly [RegExp, string])[] = [
   [/@ts-(?:ignore|nocheck)\b/, 'silences the compiler'],
 ];
 
-/** Hygiene: nothing of one machine, no lone test, no silenced compiler; every package has a README. */
+/** The READMEs of the product's parts. That of `flotilla` belongs to the manual, and `deploy` has no code. */
+const readmeOfPart = /^(?:packages|apps)\/(?!flotilla\/|deploy\/)[^/]+\/README\.md$/;
+
+/** Hygiene: nothing of one machine, no lone test, no silenced compiler; every package has a README, and a part's begins with "Use". */
 export const hygieneRule: Rule = {
   name: 'hygiene',
   check: (tree) => [
     ...tree.packages
       .filter((entry) => !entry.hasReadme)
       .map((entry) => ({ path: entry.directory, line: 0, message: 'has no README.md' })),
+    ...tree.files
+      .filter(({ path, text }) => readmeOfPart.test(path) && /^## (.*)/m.exec(text)?.[1] !== 'Use')
+      .map(({ path }) => ({ path, line: 0, message: 'does not begin with the section "Use"' })),
     ...tree.files
       .filter((file) => !file.path.startsWith('tools/house-rules/'))
       .flatMap(({ path, text }) =>

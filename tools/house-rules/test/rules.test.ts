@@ -186,6 +186,13 @@ describe('hygiene', () => {
   it('asks for a README', () => {
     expect(check('hygiene', [], [{ ...raft, hasReadme: false }])).toHaveLength(1);
   });
+
+  it('asks the README of a part to begin with its use', () => {
+    const readme = (text: string) => check('hygiene', [source(text, 'packages/raft/README.md')]);
+    expect(readme('# Raft\n\n## Use\n\n## Inside\n')).toEqual([]);
+    expect(readme('# Raft\n\n## Inside\n\n## Use\n')).toHaveLength(1);
+    expect(readme('# Raft\n')).toHaveLength(1);
+  });
 });
 
 describe('map', () => {
