@@ -23,7 +23,14 @@ test.each([
   [plain('a'), plain('b'), 'transactions: a – b', 'transactions: a – b'],
   [clusterKeyOf(reservedEnd), open, 'transactions: from 0xfffe464c54c011ed', 'transactions: from 0xfffe464c54c011ed'],
   [open, Buffer.from('m'), "the cluster's own records", "the cluster's own records"],
-  [Buffer.from('rship'), open, 'from ship', 'from ship'],
+  [
+    Buffer.from('rship'),
+    open,
+    'raw keys: from ship; transactions: all; collections: all',
+    'raw keys: from ship; transactions: all; collections',
+  ],
+  [Buffer.from('r'), open, 'all keys', 'all keys'],
+  [Buffer.from('ra'), Buffer.from('rb'), 'a – b', 'a – b'],
 ])('names a range, %#', (startKey, endKey, label, hidden) => {
   expect(labelOfRange({ startKey, endKey })).toBe(label);
   expect(labelWithoutCollections(label)).toBe(hidden);

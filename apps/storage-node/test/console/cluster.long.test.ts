@@ -95,7 +95,7 @@ describe.skipIf(hasNoBrowser)('what the console says about a playground of three
       const raw = (await rows()).find(({ keys }) => keys.includes('all keys'));
       // Collections lie behind all raw keys, and so in the last region.
       await flotilla('region', 'split', String(raw?.id), 'b', 'g', 'z', '--wait');
-      await until(async () => (await rows()).some(({ keys }) => keys === 'from z'));
+      await until(async () => (await rows()).some(({ keys }) => keys.startsWith('raw keys: from z;')));
       const page = await fixture.openAt(urlOf(1), 'regions');
       const searchBox = page.getByRole('searchbox', { name: 'Search' });
       for (const [text, what, label] of [

@@ -24,7 +24,8 @@ export function labelOfRange(range: KeyRange): string {
   if (transactionalKeys.outerRange(range) !== undefined) {
     const startKey = userKeyOf(range.startKey) ?? noKey;
     const endKey = userKeyOf(range.endKey) ?? noKey;
-    if (users === undefined || startKey.length + endKey.length > 0) parts.push(...transactionalParts(startKey, endKey));
+    const hasAllKeys = users?.startKey.length === 0 && startKey.length + endKey.length === 0;
+    if (!hasAllKeys) parts.push(...transactionalParts(startKey, endKey));
   }
   if (users !== undefined)
     parts.unshift(parts.length === 0 ? spanOf(users, labelOfKey, 'all keys') : `raw keys: ${spanOf(users)}`);
