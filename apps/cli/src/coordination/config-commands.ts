@@ -1,4 +1,4 @@
-import type { ConfigChange, ConfigValue, ConfigVersion } from '@flotilla/coordination';
+import type { ConfigCenter, ConfigChange, ConfigValue, ConfigVersion, CoordinationError } from '@flotilla/coordination';
 import { untilAborted, utf8TextOf } from '@flotilla/runtime';
 import { type Command, type CommandContext, CommandError, jsonText, printResult } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -32,9 +32,8 @@ export const configGet: Command<ConfigKeyArguments & { readonly at?: bigint | un
 export const configSet: Command<ConfigWriteArguments & { readonly value: string }> = async (context, args) => {
   const value = args.value === '-' ? await untilAborted(readInput(context), context.interrupt) : args.value;
   return withCoordinator(context, async (coordinator) => {
-    const { ifVersion: version, author, comment } = args;
-    const options = { version, author, comment, signal: context.interrupt };
-    return tellVersion(context, await coordinator.configCenter().set(args.key, value, options));
+    const center = coordinator.configCenter();
+    return tellVersion(context, await center.set(args.key, value, await setOptions(context, center, args)));
   });
 };
 
@@ -71,9 +70,8 @@ export const configHistory: Command<ConfigKeyArguments & { readonly limit: numbe
 /** `config rollback KEY VERSION`: sets the value of an earlier version again. */
 export const configRollback: Command<ConfigWriteArguments & { readonly version: bigint }> = (context, args) =>
   withCoordinator(context, async (coordinator) => {
-    const { ifVersion: version, author, comment } = args;
-    const options = { version, author, comment, signal: context.interrupt };
-    return tellVersion(context, await coordinator.configCenter().rollback(args.key, args.version, options));
+    const center = coordinator.configCenter();
+    return tellVersion(context, await center.rollback(args.key, args.version, await setOptions(context, center, args)));
   });
 
 /** `config diff KEY FROM TO` prints the differences between two versions. */
@@ -110,6 +108,17 @@ export const configWatch: Command<ConfigWatchArguments> = (context, { key, prefi
     signal.throwIfAborted();
     return exitCode.ok;
   });
+
+/** The commands take no metadata, and the history holds none. So a write keeps those of the value that it replaces. */
+async function setOptions({ interrupt: signal }: CommandContext, center: ConfigCenter, args: ConfigWriteArguments) {
+  const { key, ifVersion: version, author, comment } = args;
+  const present = await center.get(key, { signal }).catch((error: CoordinationError) => {
+    // The write refuses an encrypted value too, and says what to do about it.
+    if (error.code === 'validation') return undefined;
+    throw error;
+  });
+  return { version, author, comment, metadata: present?.metadata, signal };
+}
 
 function changeLines(change: ConfigChange, asJson: boolean): string {
   if (asJson) return `${jsonText(change)}\n`;

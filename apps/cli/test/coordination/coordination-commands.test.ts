@@ -108,6 +108,16 @@ test('config history, diff and rollback show and bring back earlier versions', a
   expect(await run('config', 'rollback', 'a', '999999')).toMatchObject({ code: 65 });
 });
 
+test('config set and rollback keep the metadata that a program has stored', async () => {
+  const center = await bench.configCenter();
+  const metadata = { team: 'web' };
+  const { version } = await center.set('a', '1', { metadata });
+  await run('config', 'set', 'a', '2');
+  expect(await center.get('a')).toMatchObject({ value: '2', metadata });
+  await run('config', 'rollback', 'a', String(version));
+  expect(await center.get('a')).toMatchObject({ value: '1', metadata });
+});
+
 test('config list prints keys of a prefix as tab-separated values', async () => {
   await run('config', 'set', 'app/a', 'two\nlines');
   await run('config', 'set', 'b', '1');
