@@ -64,6 +64,14 @@ interface CoordinatorParts {
 }
 
 const checkElectionOptions = optionCheck<object>('election', {});
+const ofCreate = 'It is an option of create from flotilla/coordination.';
+const checkRegistryOptions = optionCheck<object>('serviceRegistry', {});
+const checkLockOptions = optionCheck<object>('lock', {});
+const checkCenterOptions = optionCheck<object>(
+  'configCenter',
+  {},
+  { forNames: { encryptionKeys: ofCreate, schemas: ofCreate } },
+);
 const checkCloseOptions = closeOptionCheck('coordinator.close');
 
 /** Registry, locks and configuration of one backend; made by `create`. */
@@ -106,7 +114,9 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /** Services and their instances. */
-  serviceRegistry(): ServiceRegistry {
+  serviceRegistry(): ServiceRegistry;
+  serviceRegistry(options?: unknown): ServiceRegistry {
+    checkRegistryOptions(options);
     this.#checkOpen();
     if (this.#registry === undefined) {
       const inner = createServiceRegistry({
@@ -121,7 +131,9 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /** Locks that exclude each other across processes. */
-  lock(): DistributedLock {
+  lock(): DistributedLock;
+  lock(options?: unknown): DistributedLock {
+    checkLockOptions(options);
     this.#checkOpen();
     if (this.#locks === undefined) {
       const inner = new DistributedLock({
@@ -136,7 +148,9 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /** Values with versions, history and streams of changes. */
-  configCenter(): ConfigCenter {
+  configCenter(): ConfigCenter;
+  configCenter(options?: unknown): ConfigCenter {
+    checkCenterOptions(options);
     this.#checkOpen();
     if (this.#configCenter === undefined) {
       const { runtime, options } = this.#parts;

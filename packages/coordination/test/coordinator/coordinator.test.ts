@@ -41,6 +41,15 @@ afterEach(async () => {
   configureDefaultCoordinator({});
 });
 
+test('the parts of a coordinator refuse options, so that misplaced encryption keys store nothing in clear', async () => {
+  await using coordinator = await create(await inMemory());
+  const call = (part: 'configCenter' | 'lock' | 'serviceRegistry', options: object) => () =>
+    Reflect.apply(coordinator[part], coordinator, [options]);
+  expect(call('configCenter', { encryptionKeys: [] })).toThrow(/'encryptionKeys'.* an option of create/);
+  expect(call('lock', { ttlMs: 1 })).toThrow("lock: unknown option 'ttlMs'");
+  expect(call('serviceRegistry', { ttlMs: 1 })).toThrow("serviceRegistry: unknown option 'ttlMs'");
+});
+
 test('one coordinator has registry, locks, elections and configuration, each made once', async () => {
   await using coordinator = await create(await inMemory());
   expect(coordinator.lock()).toBe(coordinator.lock());
