@@ -170,7 +170,7 @@ interface FieldCellProps {
 
 function FieldCell({ field, name, onOpen }: FieldCellProps) {
   return (
-    <td class={`field of-${field?.type ?? 'none'}${field?.type === 'string' ? shapeOf(field.text) : ''}`}>
+    <td class={`field of-${field?.type ?? 'none'}${field === undefined ? '' : shapeOf(field)}`}>
       <button
         type="button"
         tabIndex={-1}
@@ -184,8 +184,9 @@ function FieldCell({ field, name, onOpen }: FieldCellProps) {
   );
 }
 
-/** A random identifier is known by its beginning, and leaves its room to sentences, which get a second line. */
-function shapeOf(text: string): string {
+/** A random identifier is known by its beginning, and leaves its room to sentences, which get a second line. A value of Temporal is known by its end. */
+function shapeOf({ text, type }: FieldView): string {
+  if (type !== 'string') return text.startsWith('Temporal.') ? ' whole' : '';
   if (/^[\w-]{32,}$/.test(text)) return ' identifier';
   return text.length > 24 && /\s/.test(text) ? ' prose' : '';
 }

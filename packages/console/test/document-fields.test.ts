@@ -77,3 +77,12 @@ test('a list cuts long fields, and quotes the strings that look like something e
   const texts = [`${'x'.repeat(200)}…`, '"7"', '""', '"null"', 'a b', '7'];
   expect(listedFieldsOf(content)?.map(({ text }) => text)).toEqual(texts);
 });
+
+test('a cell shows the time of a value of Temporal, and its editor also the class', () => {
+  const day = Temporal.PlainDate.from('2026-05-01');
+  const content = encodeStructured({ day, at: Temporal.Instant.from('2026-05-01T10:00Z'), days: [day] });
+  const notation = "Temporal.PlainDate.from('2026-05-01')";
+  const cells = listedFieldsOf(content)?.map(({ text }) => text);
+  expect(cells).toEqual(['2026-05-01', '2026-05-01T10:00:00Z', `[ ${notation} ]`]);
+  expect(fieldsOf(content)?.[0]?.text).toBe(notation);
+});

@@ -28,6 +28,8 @@ const listedFields = 100;
 const listedCharacters = 200;
 /** What a browser's text field would change or hide. A string with any of it is shown in quotes, with escapes. */
 const unprintable = /[^\P{Cc}\t\n]|\p{Cs}|\p{Bidi_Control}/u;
+/** The values of Temporal that a condition and an index also take as their bare text. */
+const temporalTime = /^Temporal\.(?:Instant|PlainDate|ZonedDateTime)\.from\('([^']+)'\)$/;
 
 /** The fields of a document in their order; `undefined` for any other content. */
 export function fieldsOf(content: Uint8Array): FieldView[] | undefined {
@@ -42,7 +44,7 @@ export function fieldsOf(content: Uint8Array): FieldView[] | undefined {
   );
 }
 
-/** The first fields with the beginnings of their texts. A string has quotes where a condition needs them. */
+/** The first fields with the beginnings of their texts. A string has quotes where a condition needs them, and a time has no class. */
 export function listedFieldsOf(content: Uint8Array): FieldView[] | undefined {
   return fieldsOf(content)
     ?.slice(0, listedFields)
@@ -50,6 +52,7 @@ export function listedFieldsOf(content: Uint8Array): FieldView[] | undefined {
       if (text.length > listedCharacters) {
         return { name, type, text: `${text.slice(0, listedCharacters).replace(/\p{Cs}$/u, '')}…` };
       }
+      if (type === 'other') return { name, type, text: text.replace(temporalTime, '$1') };
       return { name, type, text: type === 'string' && needsQuotes(text) ? JSON.stringify(text) : text };
     });
 }
