@@ -58,6 +58,7 @@ export function RegionMatrix({
           Search
           <input
             type="search"
+            size={28}
             placeholder="key, collection/key or number"
             value={search}
             onInput={(event) => setView({ search: event.currentTarget.value }, { replace: true })}

@@ -89,6 +89,7 @@ describe.skipIf(hasNoBrowser)('what the console says about a playground of three
           .collection<{ owner: string }>('carts', { indexes: { byOwner: { on: 'owner' } } })
           .put('hot-cart', { owner: 'ada' });
         await db.collection('orders', { keys: 'tuple' }).put(['acme', 7], { total: 1 });
+        await db.queue('mails').add('hello');
         await client.put(Buffer.from('e'), Buffer.from('raw'));
       });
       const rows = async () => (await read<Regions>(1, 'regions')).rows;
@@ -104,6 +105,8 @@ describe.skipIf(hasNoBrowser)('what the console says about a playground of three
         ['carts/hot-cart', 'the key hot-cart of carts', /from z/],
         ['orders/acme', 'keys of orders that begin with ["acme"]', /from z/],
         ['["acme", 7]', 'the key ["acme", 7] of orders', /from z/],
+        ['mails', 'the queue mails', /from z/],
+        ['orders/[', 'the collection orders', /from z/],
         ['d', 'raw keys that begin with d', /b – g/],
         ['e', 'the raw key e', /b – g/],
       ] as const) {

@@ -6,6 +6,7 @@ import { clusterKeyOf, kindsOf, sampleOf, searchKey, shownEntryKey, shownKey } f
 import type { RegionSearch } from '../api/regions.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import { type Allows, readsPrefix } from '../data/key-permission.ts';
+import { queueOf } from '../data/key-spaces.ts';
 import { keyOfTupleText } from '../data/typed-tuple.ts';
 
 /** A range of the cluster's keys, and what it is to the user. */
@@ -20,7 +21,7 @@ const noKey = new Uint8Array(0);
 const mostRegions = 10_000;
 
 /**
- * The regions of `text`: a key of any kind, `COLLECTION/KEY`, the beginning of either, or a collection's name. `lookups` ends the reads of
+ * The regions of `text`: a key of any kind, `COLLECTION/KEY`, the beginning of either, or the name of a collection or a queue. `lookups` ends the reads of
  * data, whose region may be the one that is down; the scheduler is asked all the same.
  */
 export async function searchRegions(
@@ -44,7 +45,7 @@ export async function searchRegions(
   return { matches: await Promise.all(matches), isGuess: found.length === 0, isComplete: !lookups.aborted };
 }
 
-/** The places in the collections whose name the text begins with. */
+/** The places in the collections whose name the text begins with, and the queue of that name. */
 async function namedPlaces(
   access: ClusterAccess,
   text: string,
@@ -65,10 +66,13 @@ async function namedPlaces(
     );
     const key = (hasTuples ? tupleOf(rest) : undefined) ?? keyOfText(rest);
     if (await collection.has(key, { signal }).catch(() => false)) return entryPlace(name, key);
-    const what = `keys of ${name} that begin with ${shownEntryKey(key)}`;
+    const what = key.length === 0 ? `the collection ${name}` : `keys of ${name} that begin with ${shownEntryKey(key)}`;
     return transactionalRange(what, Buffer.concat([collectionPrefix(name), key]), prefixEnd);
   });
-  return Promise.all(places);
+  const queue = names.find((name) => queueOf(name) === text && mayRead(name));
+  const ofQueue =
+    queue === undefined ? [] : [transactionalRange(`the queue ${text}`, collectionPrefix(queue), prefixEnd)];
+  return [...(await Promise.all(places)), ...ofQueue];
 }
 
 /** The places that have the whole text as a key. */
