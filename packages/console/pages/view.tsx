@@ -2,6 +2,8 @@ import type { ComponentChildren } from 'preact';
 import { Notice } from './notice.tsx';
 import { clock } from './quantity.ts';
 import type { Reading } from './reading.ts';
+import { noAnswer, type RequestError } from './request.ts';
+import { isOfDirectory } from './source.ts';
 
 interface ReadNoticeProps {
   readonly reading: Reading<unknown>;
@@ -37,5 +39,11 @@ function wordsFor({ state, error, atMs }: Reading<unknown>, what: string): strin
   if (state === 'loading') return `Loading ${what} …`;
   const age = state === 'stale' ? `What you see is old, from ${clock(atMs)}.` : `Could not load ${what}.`;
   if (error === undefined) return `${age} Loading ${what} again …`;
-  return `${age} ${error.message}${error.isFinal ? '' : ' The page keeps trying.'}`;
+  return `${age} ${error.message}${error.isFinal ? '' : ' The page keeps trying.'}${adviceFor(error)}`;
+}
+
+/** The console of a shared directory never takes over from its program, and then can only say that the store does not answer. */
+function adviceFor({ message, status = 503 }: RequestError): string {
+  if (!isOfDirectory || status !== 503 || message === noAnswer) return '';
+  return ' If the program that shares this directory has ended, start that program or flotilla console again.';
 }
