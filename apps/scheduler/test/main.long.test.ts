@@ -167,6 +167,6 @@ describe('options', () => {
     const [help, version] = await Promise.all([startProcess(['--help']).ended, startProcess(['--version']).ended]);
     expect(help).toMatchObject({ code: 0, stderr: '' });
     expect(help.stdout).toContain('--data-dir <path>');
-    expect(version).toMatchObject({ code: 0, stdout: '0.8.0\n' });
+    expect(version).toMatchObject({ code: 0, stdout: '0.9.0\n' });
   });
 });

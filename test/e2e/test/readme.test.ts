@@ -9,5 +9,5 @@ test('shows in the README exactly the code that runs here', () => {
 });
 
 test('does what the README says', async () => {
-  expect(await versionOf()).toEqual({ code: 0, version: '0.8.0' });
+  expect(await versionOf()).toEqual({ code: 0, version: '0.9.0' });
 });
