@@ -58,7 +58,7 @@ function peerSystems(parts: ClusterBenchParts, peers: string | undefined): Archi
     parts.note("Litestream is left out, because it needs conda-forge's litestream on the PATH");
     return [];
   }
-  const project = peers ?? installPeers(parts, { 'better-sqlite3': '13.2.0' });
+  const project = peers ?? installPeers(parts, { 'better-sqlite3': '13.3.0' });
   return project === 'none' ? [] : [litestreamSystem(command, resolve(project))];
 }
 

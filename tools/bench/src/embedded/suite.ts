@@ -48,7 +48,7 @@ const rows: readonly Row[] = [
 ];
 /** The part of each goal that collections are to reach. */
 const collectionShare = 0.7;
-const peerVersions = { lmdb: '3.5.9', '@deno/kv': '0.14.0', 'better-sqlite3': '13.2.0' };
+const peerVersions = { lmdb: '3.5.12', '@deno/kv': '0.14.2', 'better-sqlite3': '13.3.0' };
 /** Lets a store end its trailing writes before the next one is measured. */
 const settleMs = 100;
 

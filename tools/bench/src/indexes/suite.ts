@@ -46,7 +46,7 @@ export async function runIndexesSuite(print: Print, args: readonly string[]): Pr
   const options = optionsOf(args);
   await runInWorkshop(async (parts) => {
     const { directory } = parts.workshop;
-    const project = options.peers ?? installPeers(parts, { 'better-sqlite3': '13.2.0' });
+    const project = options.peers ?? installPeers(parts, { 'better-sqlite3': '13.3.0' });
     let opened = 0;
     const nextPath = () => join(directory, `table-${opened++}`);
     const openOwn = () => openIndexedCollection(nextPath());

@@ -43,7 +43,7 @@ interface SqliteStatement {
 type Sqlite = new (path: string) => { exec(sql: string): unknown; prepare(sql: string): SqliteStatement };
 
 /** The libraries that a project needs for these connections. */
-export const sqlLibraries = { pg: '8.23.1', 'better-sqlite3': '13.2.0' };
+export const sqlLibraries = { pg: '8.23.1', 'better-sqlite3': '13.3.0' };
 
 /** More connections than this cost PostgreSQL more than they bring on a few cores. Further terminals wait for one. */
 const poolSize = 32;

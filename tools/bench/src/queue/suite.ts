@@ -35,7 +35,7 @@ interface Row {
   readonly measure: (queue: BenchQueue, jobs: number) => Promise<Cost>;
 }
 
-const peerVersions = { bullmq: '6.9.0', ioredis: '6.2.0' };
+const peerVersions = { bullmq: '6.9.14', ioredis: '6.2.0' };
 const jobsPerCall = 1_000;
 const ageSteps = 10;
 
