@@ -42,6 +42,13 @@ test.for([
   expect([passed, failed]).toEqual(expected);
 });
 
+test('a failure has what V8 printed before it ended a process, however long ago that was', () => {
+  const crash = ['--allow-natives-syntax', '-e', '%PrepareFunctionForOptimization(1)'];
+  const { stderr } = spawnSync(process.execPath, crash, { encoding: 'utf8', cwd: tmpdir() });
+  const output = `${stderr}${'other output\n'.repeat(100)}== failed tests\nWorker exited unexpectedly\n0 passed, 1 failed\n`;
+  expect(resultOf(output, 1, { seconds: 0, maySkip: false }).failure).toMatch(/Check failed/);
+});
+
 test('a run ends at a failed certain check, and repeats only what has not passed on the same tree', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'flotilla-checks-'));
   const at = (path: string) => join(folder.path, path);

@@ -26,7 +26,17 @@ export function resultOf(output, exit, { seconds, maySkip }) {
   const lines = output.trimEnd().split('\n');
   const title = lines.lastIndexOf(failuresTitle);
   const cause = title < 0 ? lines.slice(-20) : lines.slice(title + 1, title + 61);
-  return { passed, failed, seconds, failure: [...cause, `the program has ended with ${exit}`].join('\n') };
+  const failure = [...cause, ...fatalErrorIn(lines), `the program has ended with ${exit}`].join('\n');
+  return { passed, failed, seconds, failure };
+}
+
+/**
+ * What V8 or Node has printed before it ended a process, with the first frames. Vitest reports only the signal.
+ * @param {readonly string[]} lines
+ */
+function fatalErrorIn(lines) {
+  const first = lines.findIndex((line) => /^(# Fatal |FATAL ERROR: |\s*# +Assertion failed)/.test(line));
+  return first < 0 ? [] : lines.slice(first, first + 30).map((line) => line.slice(0, 200));
 }
 
 /** @param {readonly Result[]} results */
