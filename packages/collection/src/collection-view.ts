@@ -337,6 +337,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     const storedKey = this.#writableKey('delete', key);
     this.#writer.write(storedKey, undefined);
     this.#seen?.delete(keyText(storedKey));
+    this.#shape.forgetRead(storedKey);
   }
 
   /** An earlier change that ended after this write would undo it. */

@@ -191,7 +191,9 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
 
   async delete(key: Key, given?: Options & Condition): Promise<void> {
     const options = checkOptions('delete', given, known.delete);
-    await this.#writes.write({ op: EntryOp.DeleteEntry, key: this.#shape.storedKey(key) }, options);
+    const storedKey = this.#shape.storedKey(key);
+    this.#shape.forgetRead(storedKey);
+    await this.#writes.write({ op: EntryOp.DeleteEntry, key: storedKey }, options);
   }
 
   /** The sum has the type of the amount, and so is the caller's to name. */

@@ -282,6 +282,53 @@ test('put refuses a value that was read, if the schema would convert it again', 
   expect(await items.get('a')).toEqual({ price: 1200, name: 'line' });
 });
 
+test('put refuses the copy of a value that was read, if the schema would convert it again', async () => {
+  const values = z.object({ price: cents, name: z.string().trim() });
+  const items = () => db.collection('read-and-copied', { values });
+  const reads = [
+    () => items().get('a'),
+    async () => (await items().getMany(['a']))[0],
+    async () => (await collect(items().scan()))[0]?.value,
+    () => items().update('a', (old) => old),
+  ];
+  for (const read of reads) {
+    await items().put('a', { price: 12, name: 'rope' });
+    const copy = { ...(await read())!, name: 'line' };
+    for (const write of [
+      () => items().put('a', copy),
+      () => items().batch([{ type: 'put', key: 'a', value: structuredClone(copy) }]),
+      () => db.transaction(async (tx) => tx.in(items()).put('a', copy)),
+    ])
+      await expect(write()).rejects.toThrow('value.price: this part equals the stored one');
+    expect(await items().get('a')).toEqual({ price: 1200, name: 'rope' });
+  }
+  const sums = db.collection('read-numbers', { values: z.number().pipe(cents) });
+  await sums.put('a', 2);
+  await expect(sums.put('a', (await sums.get('a'))!)).rejects.toThrow('value: this part equals the stored one');
+});
+
+test('put takes new input for a key that was read', async () => {
+  const items = db.collection('read-and-new', { values: z.object({ price: cents, name: z.string().trim() }) });
+  const value = { price: 100, name: ' rope ' };
+  const put = { type: 'put', key: 'a', value } as const;
+  for (const write of [
+    () => items.put('a', { ...value, price: 5 }).then(() => items.put('a', value)),
+    () => items.delete('a').then(() => items.put('a', value)),
+    () => items.batch([{ type: 'delete', key: 'a' }, put]),
+    () =>
+      db.transaction(async (tx) => {
+        tx.in(items).delete('a');
+        tx.in(items).put('a', value);
+      }),
+  ]) {
+    await items.put('a', { price: 1, name: 'rope' });
+    await items.put('a', { ...(await items.get('a'))!, price: 1 });
+    expect(await items.get('a')).toEqual({ price: 100, name: 'rope' });
+    await write();
+    expect(await items.get('a')).toEqual({ price: 10_000, name: 'rope' });
+  }
+});
+
 test('an updateSchema alone checks the results of update and increment, once each', async () => {
   let runs = 0;
   const items = db.collection('explicit', {

@@ -87,7 +87,10 @@ function storedWrite<Value, Key>(
   const { ifVersion } = write;
   if (ifVersion !== undefined && ifVersion !== null) parseVersion('ifVersion', ifVersion);
   const key = shape.storedKey(write.key);
-  if (write.type === 'delete') return { key, ifVersion, value: undefined, keepsExpiry: false };
+  if (write.type === 'delete') {
+    shape.forgetRead(key);
+    return { key, ifVersion, value: undefined, keepsExpiry: false };
+  }
   const expiry = expiryOfWrite('put', write);
   const value = shape.storedValue(key, write.value, expiry);
   const withValue = (bytes: Uint8Array) => ({ key, ifVersion, value: bytes, keepsExpiry: expiry.keeps });

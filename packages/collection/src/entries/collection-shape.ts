@@ -16,6 +16,7 @@ import {
 } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
 import { checkKey } from '../values/key-schema.ts';
+import { RecentReads } from '../values/recent-reads.ts';
 import { withStoredDigits } from '../values/stored-digits.ts';
 import { decodeTupleFrom, encodeTupleBehind, type TupleKey } from '../values/tuple-key.ts';
 import { type ChangeCall, lacksField, withUnknownFields } from '../values/unknown-fields.ts';
@@ -28,7 +29,7 @@ import {
   textOf,
   type ValueKind,
 } from '../values/value-codec.ts';
-import { copyOf, objectsIn } from '../values/value-parts.ts';
+import { altersPart, copyOf, objectsIn } from '../values/value-parts.ts';
 import { outputOfRead, revisedOutput, withUntouchedParts } from '../values/value-revision.ts';
 import { isSchema, outputOf, type SchemaResult, type ValueSchema } from '../values/value-schema.ts';
 import type { Entry } from './entry.ts';
@@ -137,6 +138,7 @@ export class CollectionShape<Value, Key> {
   readonly #values: ContentCodec;
   readonly #schema: ValueSchema | undefined;
   readonly #updateSchema: ValueSchema | undefined;
+  readonly #recentReads: RecentReads | undefined;
 
   /** @throws {TransactionError} with code `invalidArgument`. */
   constructor(name: string, options: CollectionOptions = {}) {
@@ -181,6 +183,7 @@ export class CollectionShape<Value, Key> {
     this.#values = contentCodecOf(values);
     this.#schema = schema;
     this.#updateSchema = updateSchema;
+    this.#recentReads = schema && RecentReads.of(schema);
     this.hasPlainNumbers =
       (schema ?? updateSchema) === undefined && typeof values === 'string' && values !== 'structured';
     const isChecked = this.hasOwnCodec || ((schema ?? updateSchema) !== undefined && !uncheckedPatches);
@@ -219,7 +222,15 @@ export class CollectionShape<Value, Key> {
     expiry: WriteExpiry,
     seen?: Uint8Array,
   ): Uint8Array | Promise<Uint8Array> {
-    return andThen(this.content(value, key, seen), (content) => withExpiry(content, expiry));
+    return andThen(this.content(value, key, seen), (content) => {
+      this.forgetRead(key);
+      return withExpiry(content, expiry);
+    });
+  }
+
+  /** For a key that the program replaces or deletes. What it puts there next is new input, unless it reads the key again. */
+  forgetRead(key: Uint8Array): void {
+    this.#recentReads?.forget(key);
   }
 
   /** Checks and encodes a value. Only an asynchronous schema, or one that changes a value which was read, gives a promise. */
@@ -233,7 +244,12 @@ export class CollectionShape<Value, Key> {
     const stored = source && (() => this.#decodeIfPossible(source));
     const encode = (result: SchemaResult<unknown>): Content | Promise<Content> => {
       const output = outputOf(result);
-      if (!wasRead && stored === undefined) return this.#encode(output);
+      if (!wasRead && stored === undefined) {
+        const bytes = key && this.#recentReads?.contentOf(key, () => altersPart(value, output));
+        if (!bytes) return this.#encode(output);
+        const checked = outputOfRead(schema, value, output, () => this.#decodeIfPossible({ key, bytes, from: 0 }));
+        return andThen(checked, () => this.#encode(output));
+      }
       const isStripped = stored !== undefined && lacksField(value, output);
       const whole = isStripped
         ? withUnknownFields(schema, 'put', { stored: stored(), given: copyOf(value), output })
@@ -400,6 +416,7 @@ export class CollectionShape<Value, Key> {
   }
 
   #noteRead(value: unknown, key: Uint8Array, bytes: Uint8Array, from: number): unknown {
+    this.#recentReads?.note(key, bytes, from);
     if (this.#schema !== undefined && typeof value === 'object' && value !== null)
       readValues.set(value, { name: this.name, key, bytes, from });
     return value;

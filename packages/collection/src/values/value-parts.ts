@@ -34,6 +34,16 @@ export function merged(
   );
 }
 
+/** Whether a schema's output may have something else in the place of a part of the value. A default or a stripped field does not count. */
+export function altersPart(value: unknown, output: unknown): boolean {
+  if (value === output || value === undefined) return false;
+  if (isPlainObject(value) && isPlainObject(output))
+    return Object.keys(output).some((name) => altersPart(value[name], output[name]));
+  if (Array.isArray(value) && Array.isArray(output) && value.length === output.length)
+    return output.some((element, at) => altersPart(value[at], element));
+  return true;
+}
+
 /** Tells whether a stored value has a part at a path. The function of `update` may move elements, so any position in an array counts. */
 export function storedPartsOf(stored: unknown): (path: Path, part: unknown) => boolean {
   const known = new Map<string, ReadonlySet<unknown>>();

@@ -141,9 +141,9 @@ export function outputOfRead(schema: ValueSchema, read: unknown, output: unknown
     if (!again) return output;
     if (stored !== undefined) {
       const cause =
-        'this part equals the stored one that the transaction has read, and the schema would convert it a second time';
+        'this part equals the stored one that the program has read, and the schema would convert it a second time';
       throw invalid(
-        `value${pathOf(again.path)}: ${cause}; change the entry with update, or delete the key before a put of new input`,
+        `value${pathOf(again.path)}: ${cause}; change the entry with update, or for new input delete the key before the put, in one batch or transaction`,
       );
     }
     const cause = 'this value was read from the collection, and the schema would convert this part a second time';

@@ -34,12 +34,13 @@ export class ChangeDecoder {
     try {
       if (shape.hasTextKeys) fetched.textKey ??= shape.keyOf(change.key) as string;
       const key = shape.hasTextKeys ? (fetched.textKey as Key) : shape.keyOf(change.key);
+      // This comes first, so that the new value is the one that the program has last read of the key.
+      const previous = change.previous && shape.decode(change.key, change.previous);
       let plain: Change<Value, Key>;
       if (change.kind === Kind.PUT) {
         fetched.content ??= contentOf(change.value);
         plain = { type: 'put', key, value: shape.decodeContent(change.key, fetched.content), version };
       } else plain = { type: change.kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
-      const previous = change.previous && shape.decode(change.key, change.previous);
       // The types of `watch` promise `previous` only to those who have asked for it.
       return (change.previous === undefined ? plain : { ...plain, previous }) as Reported<Value, Key>;
     } catch (error) {
