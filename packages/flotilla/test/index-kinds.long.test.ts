@@ -97,7 +97,6 @@ test('null is a first field only with nulls', async () => {
   await issues.put('b', { assignee: null, priority: 1 });
   await issues.put('c', { priority: 2 });
   await issues.createIndex('open', { on: { path: 'status', nulls: true } });
-  await db.collection('work', { values: 'text' }).put('d', 'no JSON');
   expect(await keysOf(issues.by('open').scan({ equals: null }))).toBe('a b c');
   const work = issues.by('work');
   expect([await keysOf(work.scan()), await keysOf(work.scan(null))]).toEqual(['c b a', 'c b']);

@@ -328,3 +328,47 @@ test('a field in an array cannot widen a lookup, and an instance with a bound is
   }
   await expect(keysOf(users.by('email').scan(new From()))).rejects.toThrow('an instance of From; write a plain object');
 });
+
+test('a value without fields is refused by a build, and by every write beside an index', async () => {
+  const [users, texts] = [db.collection('no-fields'), db.collection('no-fields', { values: 'text' })];
+  const refusal = { code: 'invalidArgument', message: expect.stringContaining('neither JSON nor structured') };
+  const text = "{ email: 'ada@x' }";
+  await texts.put('a', text);
+  await expect(users.createIndex('email', { on: 'email' })).rejects.toMatchObject(refusal);
+  await texts.put('a', '{"email":"ada@x"}');
+  await users.createIndex('email', { on: 'email' });
+  for (const write of [
+    () => texts.put('b', text),
+    () => texts.update('a', () => text),
+    () => texts.batch([{ type: 'put', key: 'b', value: '' }]),
+    () => db.transaction(async (tx) => tx.in(texts).put('b', text)),
+    () => db.collection('no-fields', { values: 'bytes' }).put('b', Uint8Array.of(0xff)),
+  ])
+    await expect(write()).rejects.toMatchObject(refusal);
+  expect(await users.getMany(['a', 'b'])).toEqual([{ email: 'ada@x' }, undefined]);
+});
+
+test.each<[object, unknown, string | undefined]>([
+  [{ on: 'id', unique: true }, { oid: 1 }, "cannot compare an object, NaN or a Temporal.Duration in the field 'id'"],
+  [{ on: ['team', 'id'], unique: true }, Number.NaN, 'is unique'],
+  [{ on: { path: 'id', each: true }, unique: true }, [1, Number.NaN], 'is unique'],
+  [{ on: { path: 'id', each: true }, unique: true }, [], undefined],
+  [{ on: 'id', unique: true, where: { team: 'blue' } }, { oid: 1 }, undefined],
+  [{ on: 'id.oid', unique: true }, { oid: 1 }, undefined],
+  [{ on: 'id' }, { oid: 1 }, undefined],
+  [{ on: ['team', 'id'] }, Temporal.Duration.from('PT1H'), "cannot sort a Temporal.Duration in the field 'id'"],
+])('a field without an order is refused where the index would have to compare it: %j %j', async (options, id, text) => {
+  const users = db.collection(`no order ${JSON.stringify([options, id])}`, { values: 'structured' });
+  const user = { team: 'red', id };
+  const refusal = { code: 'invalidArgument', message: expect.stringContaining(text ?? '') };
+  const check = async (call: Promise<unknown>) => (text ? expect(call).rejects.toMatchObject(refusal) : call);
+  await users.put('a', user);
+  await check(users.createIndex('built', options as never));
+  await users.put('a', {});
+  await users.createIndex('kept', options as never);
+  await check(users.put('a', user));
+  await check(users.patch('a', { set: user }));
+  await check(db.transaction(async (tx) => tx.in(users).patch('a', { set: user })));
+  await check(users.batch([{ type: 'put', key: 'a', value: user }]));
+  expect(await users.get('a')).toEqual(text ? {} : user);
+});

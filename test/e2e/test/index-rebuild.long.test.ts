@@ -236,3 +236,29 @@ test('the rows of 0.8 in a backup serve lookups after a restore, and are rebuilt
   expect(await keys()).toEqual(['b', 'c', 'a']);
   expect(await tasks.checkIndex('byOwner')).toMatchObject({ indexed: 3, faults: [] });
 });
+
+test('the entries that 0.8 has left out of a unique index are read, survive a rebuild, and can be mended', async (context) => {
+  const { clients, newer, older, rebuild, run } = await mixedClients(context);
+  const [olderTexts, texts] = [
+    clients[0].collection('tasks', { values: 'text' }),
+    clients[1].collection('tasks', { values: 'text' }),
+  ];
+  await run(async () => {
+    await older.createIndex('title', { on: 'title', unique: true });
+    await older.put('a', { title: { en: 'x' } });
+    await olderTexts.put('b', 'no JSON');
+    await expect(newer.put('c', { title: { en: 'x' } })).rejects.toThrow('is unique');
+    await rebuild();
+    expect(await newer.indexes()).toEqual([{ name: 'title', on: ['title'], unique: true, state: 'ready' }]);
+    await olderTexts.put('x', 'no JSON');
+    expect([await newer.get('a'), await texts.get('b')]).toEqual([{ title: { en: 'x' } }, 'no JSON']);
+    expect((await newer.checkIndex('title')).warnings).toEqual([
+      expect.stringContaining('is unique'),
+      expect.stringContaining('neither JSON nor structured'),
+    ]);
+    await newer.patch('a', { set: { title: 'x' } });
+    await texts.delete('b');
+    await texts.clear({ prefix: 'x' });
+    expect(await newer.checkIndex('title')).toEqual({ entries: 1, indexed: 1, missing: 0, stray: 0, faults: [] });
+  });
+});

@@ -377,10 +377,14 @@ async function putForCertain(
         await transactions
           .collection(entry.name, { keys: 'bytes' })
           .batch([{ type: 'delete', key: entry.key }], { timeoutMs: 600_000 });
-      else
-        await transactions
-          .collection(entry.name, { keys: 'bytes', values: 'bytes' })
-          .put(entry.key, value, { timeoutMs: 600_000 });
+      else {
+        const entries = transactions.collection(entry.name, { keys: 'bytes', values: 'bytes' });
+        await entries.put(entry.key, value, { timeoutMs: 600_000 }).catch((error: Error) => {
+          // A collection with an index takes no such value.
+          if (!error.message.includes('neither JSON nor structured')) throw error;
+          return entries.batch([{ type: 'delete', key: entry.key }], { timeoutMs: 600_000 });
+        });
+      }
       return;
     } catch (error) {
       if (!(error instanceof TransactionError && error.code === 'outcomeUnknown')) throw error;

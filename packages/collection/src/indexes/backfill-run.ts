@@ -95,7 +95,7 @@ class Run {
     const rows = this.#rows;
     const entry = indexedEntry(pair);
     const own = rows.rowsOf(entry);
-    const isRefused = rows.flawOf(own) !== undefined || rows.arrayFieldsOf(entry).length > 0;
+    const isRefused = rows.flawOf(own) !== undefined || rows.refuses(entry);
     const traits = unnotedTraitsOf(rows, own);
     if (traits !== undefined) this.traits = { ...this.traits, ...traits };
     this.entries += 1;

@@ -35,7 +35,7 @@ export async function leftStep(tx: ConfinedTransaction, rows: IndexRows, entryKe
     for (const pair of await tx.readPairs(entryKeys)) {
       if (wanted.length >= rowsPerEntry * entryKeys.length) break;
       const entry = pair && indexedEntry(pair);
-      // Releases up to 0.8 have stored entries whose arrays give no rows, and those must not stop a rebuild.
+      // Releases up to 0.8 have stored entries that writers now refuse, and those must not stop a rebuild.
       const own = entry === undefined || isRebuild(rows.index) ? rows.rowsOf(entry) : rowsToWrite(rows, entry);
       checkRows(rows, own);
       wanted.push(...own);

@@ -4,7 +4,7 @@ import { expiryOf, type IndexRows, indexedEntry, type Row } from '@flotilla/txn-
 import { checkOptions } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import type { IndexCheck, IndexWorkOptions } from './index-calls.ts';
-import { arrayWarnings } from './index-definition.ts';
+import { omissionWarnings } from './index-definition.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { checkIndexName, reporterOf, workOptions } from './index-management.ts';
 import { readyIndex } from './index-view.ts';
@@ -33,7 +33,12 @@ export async function checkIndex<Key>(
   }
   await comparison.findStray();
   const faults = comparison.faults.map(({ entryKey, type }) => ({ type, key: shape.keyOf(entryKey) }));
-  const warnings = arrayWarnings(shape.name, rows.index, [...comparison.arrayFields]);
+  const warnings = omissionWarnings(
+    shape.name,
+    rows.index,
+    [...comparison.arrayFields],
+    [...comparison.unorderedParts],
+  );
   return { ...comparison.counts, faults, ...(warnings.length > 0 && { warnings }) };
 }
 
@@ -43,6 +48,7 @@ class Comparison {
   readonly faults: { readonly type: 'missing' | 'stray'; readonly entryKey: Uint8Array }[] = [];
   /** As `StoredIndex.arrayFields`. */
   readonly arrayFields = new Set<number>();
+  readonly unorderedParts = new Set<'value' | number>();
   readonly #reader: PairReader;
   readonly #rows: IndexRows;
   /** The stored rows without an expiry that their entries account for. */
@@ -59,7 +65,10 @@ class Comparison {
     for (const pair of entries) {
       const entry = indexedEntry(pair);
       const own = this.#rows.rowsOf(entry);
-      for (const at of this.#rows.arrayFieldsOf(entry)) this.arrayFields.add(at);
+      const positions = this.#rows.arrayFieldsOf(entry);
+      for (const at of positions) this.arrayFields.add(at);
+      const part = positions.length === 0 ? this.#rows.unorderedPartOf(entry) : undefined;
+      if (part !== undefined) this.unorderedParts.add(part);
       this.counts.entries += 1;
       if (own.length > 0) this.counts.indexed += 1;
       if (wanted.push(...own) >= pairsPerPage) await this.#lookUp(wanted.splice(0));

@@ -119,9 +119,29 @@ export function arrayFlaw({ kind, name, on }: StoredIndex, at: number): string {
   return `${index} cannot hold an array or a Set in the field ${path}${cause}; ${remedy}`;
 }
 
+/** As `arrayFlaw`, for what `IndexRows.unorderedPartOf` gives. */
+export function unorderedFlaw({ name, on, unique }: StoredIndex, part: 'value' | number): string {
+  const index = `index ${shown(name)}`;
+  if (part === 'value')
+    return `${index} finds no fields in a value that is neither JSON nor structured; keep such values in a collection without indexes`;
+  const field = `the field ${shown(on[part])}`;
+  if (!unique) return `${index} cannot sort a Temporal.Duration in ${field}; store a number, such as milliseconds`;
+  const remedy = 'store a string or a number there, or index the fields inside an object by their paths';
+  return `${index} is unique, and cannot compare an object, NaN or a Temporal.Duration in ${field}; ${remedy}`;
+}
+
 /** The warnings about the entries that a release up to 0.8 has left out of an index. */
-export function arrayWarnings(collection: string, index: StoredIndex, positions: readonly number[]): string[] {
-  return positions.map((at) => `Lookups miss entries of collection ${shown(collection)}: ${arrayFlaw(index, at)}.`);
+export function omissionWarnings(
+  collection: string,
+  index: StoredIndex,
+  arrayFields: readonly number[],
+  unorderedParts: readonly ('value' | number)[] = [],
+): string[] {
+  const flaws = [
+    ...arrayFields.map((at) => arrayFlaw(index, at)),
+    ...unorderedParts.map((part) => unorderedFlaw(index, part)),
+  ];
+  return flaws.map((flaw) => `Lookups miss entries of collection ${shown(collection)}: ${flaw}.`);
 }
 
 function namesOf(kind: FieldKind): (typeof kindNames)[number][] {

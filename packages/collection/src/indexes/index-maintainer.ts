@@ -98,9 +98,20 @@ export class IndexMaintainer implements IndexUpkeep {
     return isWhole ? namedVersionOf(kept.schemaVersion, kept.indexes) : undefined;
   }
 
+  /**
+   * Whether a leader of release 0.8 might store what an index refuses, by a put of this value or else by a patch. Only an index without rows 4
+   * can have such a leader.
+   */
+  mayEscapeRefusal(key: Uint8Array, value?: Uint8Array): boolean {
+    const mayEscape = (rows: IndexRows) =>
+      value === undefined ? rows.index.unique : rows.refuses(indexedEntry({ key, value }));
+    return this.#keptFor(key)?.indexes.some((rows) => !rows.isCurrent && mayEscape(rows)) === true;
+  }
+
   versionForPatch(key: Uint8Array, writes: OwnWrites): bigint | undefined {
     const kept = this.#keptFor(key);
     if (kept === undefined) return 0n;
+    if (this.mayEscapeRefusal(key)) return undefined;
     // A put may take a unique field that a patch gives up, which only one who works out the rows of both can tell.
     if (kept.indexes.some(({ index }) => index.unique))
       for (const write of writes.byKey.values()) if (this.#keptFor(write.key) === kept) return undefined;

@@ -23,7 +23,7 @@ import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
 import type { EnsureIndexesOptions, IndexDeclarations } from './declared-indexes.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import type { IndexInfo, IndexOptions, IndexProgress, IndexWorkOptions } from './index-calls.ts';
-import { arrayWarnings, definitionIn, infoOfDefinition, isSameDefinition, optionsText } from './index-definition.ts';
+import { definitionIn, infoOfDefinition, isSameDefinition, omissionWarnings, optionsText } from './index-definition.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { currentIndexOf, rebuildFailureOf } from './index-rebuild.ts';
 import { allowsCurrentRows } from './rebuild-sweep.ts';
@@ -295,7 +295,7 @@ function rebuildWarning(shape: Shape, index: StoredIndex, { keys, message }: Bui
 function infoOf(shape: Shape, catalog: IndexCatalog, index: StoredIndex, change?: SchemaChange): IndexInfo {
   const { arrayFields = [], id, isReady, name } = index;
   const failure = rebuildFailureOf(catalog, index);
-  const warnings = arrayWarnings(shape.name, index, arrayFields);
+  const warnings = omissionWarnings(shape.name, index, arrayFields);
   if (failure !== undefined) warnings.push(rebuildWarning(shape, index, failure));
   const info = { name, ...infoOfDefinition(index), ...(warnings.length > 0 && { warnings }) };
   if (isReady) return { ...info, state: 'ready', ...(!hasCurrentRows(index) && { needsRebuild: true }) };

@@ -3,7 +3,7 @@ import { types } from 'node:util';
 import { asWrittenInJson, type IndexedEntry, type IndexRows, type Row, type RowField } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import { CollectionShape } from '../entries/collection-shape.ts';
-import { arrayFlaw } from './index-definition.ts';
+import { arrayFlaw, unorderedFlaw } from './index-definition.ts';
 
 /**
  * The first fields of an index as a caller has given them in `argument`, with long integers as the rows of JSON have them.
@@ -44,11 +44,18 @@ export function checkRows(rows: IndexRows, ofEntry: readonly Row[]): void {
   throw invalid(`${shapeOf(rows).describe(rows.entryKeyOf((ofEntry[0] as Row).value))}: ${flaw}`);
 }
 
-/** The rows of an entry that is written. @throws {TransactionError} with code `invalidArgument` if lookups would miss its elements. */
+/** The rows of an entry that is written. @throws {TransactionError} with code `invalidArgument` if the index would miss it or its elements. */
 export function rowsToWrite(rows: IndexRows, entry: IndexedEntry): Row[] {
-  const positions = rows.arrayFieldsOf(entry);
-  if (positions.length === 0) return rows.rowsOf(entry);
-  throw invalid(`${shapeOf(rows).describe(entry.key)}: ${arrayFlaw(rows.index, positions[0] as number)}`);
+  const flaw = entryFlaw(rows, entry);
+  if (flaw === undefined) return rows.rowsOf(entry);
+  throw invalid(`${shapeOf(rows).describe(entry.key)}: ${flaw}`);
+}
+
+function entryFlaw(rows: IndexRows, entry: IndexedEntry): string | undefined {
+  const [position] = rows.arrayFieldsOf(entry);
+  if (position !== undefined) return arrayFlaw(rows.index, position);
+  const part = rows.unorderedPartOf(entry);
+  return part === undefined ? undefined : unorderedFlaw(rows.index, part);
 }
 
 /** Shows keys as the creator of an index has them. */

@@ -75,7 +75,7 @@ export class StepRows {
       const change = { before: formerRows?.[at] ?? rows.rowsOf(former), after: rows.rowsOf(next) };
       if (!this.#spend(bytesOf(change.before) + bytesOf(change.after))) return tooMuch;
       if (rows.flawOf(change.after) !== undefined) return 'transaction';
-      if (next !== undefined && rows.arrayFieldsOf(next).length > 0) return 'transaction';
+      if (next !== undefined && rows.refuses(next)) return 'transaction';
       const changed: ChangedRows = { removed: [], added: [] };
       addChangedRows(changed, rows, change);
       if (unnotedTraitsOf(rows, changed.added) !== undefined) {

@@ -18,6 +18,7 @@ import { types } from 'node:util';
 import { collectionPrefix, compareKeys, indexRowsPrefix, keyOfText, keyText } from '@flotilla/region';
 import { contentStartOf, expiryOf, prefixedContent, storedKeyRest } from '../entry-value.ts';
 import { isStructured } from '../structured-content.ts';
+import { keptTemporalNameOf } from '../temporal-classes.ts';
 import { tuplePartsFrom } from '../tuple-part.ts';
 import { comparedContent } from '../values/content.ts';
 import { isComparable } from '../values/kind.ts';
@@ -190,6 +191,29 @@ export class IndexRows {
     return positions;
   }
 
+  /**
+   * What else would keep an entry from the lookups or from the check of uniqueness: a `'value'` that has no fields, or the position of a
+   * field without an order. An index that is not unique takes such a field, except a Duration, which a program would expect to sort.
+   */
+  unorderedPartOf(entry: IndexedEntry): 'value' | number | undefined {
+    if (entry.value === undefined) return 'value';
+    const { unique } = this.index;
+    if (!unique && entry.isJson) return undefined;
+    for (let at = 0; at < this.#paths.length; at += 1) {
+      const isRefused =
+        at === this.eachAt
+          ? this.#elementsOf(entry).some((element) => lacksOrder(element, unique))
+          : lacksOrder(this.#foundAt(entry, at), unique);
+      if (isRefused) return this.#conditions.every((holds) => holds(entry)) ? at : undefined;
+    }
+    return undefined;
+  }
+
+  /** Whether writers and builds refuse an entry for what it holds. One that an earlier release has stored keeps its `rowsOf`. */
+  refuses(entry: IndexedEntry): boolean {
+    return this.arrayFieldsOf(entry).length > 0 || this.unorderedPartOf(entry) !== undefined;
+  }
+
   /** Whether a bound can have these first fields. That goes by rows 4, whichever rows the index has. */
   canHold(parts: readonly unknown[]): parts is readonly RowField[] {
     return this.misfitIn(parts) < 0;
@@ -319,6 +343,11 @@ export class IndexRows {
   #endingOf(entryKey: Uint8Array): string {
     return this.index.unique ? '' : `\0${keyText(entryKey).slice(this.#entriesPrefix.length)}`;
   }
+}
+
+function lacksOrder(found: unknown, isUnique: boolean): boolean {
+  if (found === undefined || found === null || found === unordered || isComparable(found)) return false;
+  return isUnique || (typeof found === 'object' && keptTemporalNameOf(found) === 'Duration');
 }
 
 function isComposite(element: unknown): boolean {
