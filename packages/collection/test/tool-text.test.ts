@@ -167,6 +167,13 @@ test('a condition misfits only if none of its types is stored', () => {
   for (const text of ['n>abc', 'n!=abc', "{ n: gt('5') }"]) expect(misfit(text)).toContain('is stored as a number');
 });
 
+test('a condition on a stored Duration misfits', () => {
+  const contents = [encodeStructured({ pause: Temporal.Duration.from('PT1H') })];
+  for (const text of ['pause=PT1H', 'pause>0'])
+    expect(misfitOfWhere('c', whereOfTexts([text]), contents)).toContain('is stored as a Temporal.Duration');
+  expect(misfitOfWhere('c', whereOfTexts(['pause!=null']), contents)).toBeUndefined();
+});
+
 test('an impossible day is no date in any notation', () => {
   expect(() => valueOfTypedJson({ $date: '2024-02-31T00:00Z' })).toThrow('no valid $date');
   expect(() => fieldOfText('Date(2024-04-31)')).toThrow('is no date');

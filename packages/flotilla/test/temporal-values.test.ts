@@ -164,3 +164,23 @@ test('a job keeps a value of Temporal, and times are taken as Instants', async (
   expect((await notes.getEntry('a'))?.expiresAt?.getTime()).toBe(soon.epochMilliseconds);
   await expect(db.snapshot({ at: soon })).rejects.toThrow(new Date(soon.epochMilliseconds).toISOString());
 });
+
+test('a Duration is refused in a condition, and as a field to sort or group by', async () => {
+  const breaks = db.collection('breaks', structured);
+  const pause = Temporal.Duration.from('PT1H');
+  await breaks.put('a', { pause, all: [pause] });
+  for (const call of [
+    () => breaks.count({ where: { pause } as never }),
+    () => breaks.aggregate({ max: 'pause' }),
+    () => breaks.aggregate({ min: 'all' }),
+    () => breaks.aggregate({ groupBy: 'pause' }),
+    () => breaks.page({ orderBy: { pause: 'desc' } }),
+  ])
+    await expect(call()).rejects.toMatchObject({
+      code: 'invalidArgument',
+      message: expect.stringContaining('has no order; store'),
+    });
+  const typed = db.collection<{ pause: Temporal.Duration }>('breaks', structured);
+  // @ts-expect-error A number is of another kind.
+  expect(await typed.count({ where: { pause: gt(0) } })).toBe(0);
+});

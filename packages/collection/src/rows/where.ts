@@ -12,6 +12,7 @@ import {
   type Field,
   isComparable,
   isFieldPath,
+  keptTemporalNameOf,
   matcherOf,
   type StoredPair,
   timeOfLimit,
@@ -158,6 +159,8 @@ class WhereReader {
 
 function hintFor(given: unknown): string {
   if (Array.isArray(given)) return '. oneOf takes a list of values';
+  if (keptTemporalNameOf(given) === 'Duration')
+    return '. A Duration has no order; store and compare a number, such as milliseconds';
   return isPlainObject(given)
     ? ". Operators are functions, such as gte(1), and a nested field has a path, such as 'a.b'"
     : '';

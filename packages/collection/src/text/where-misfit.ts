@@ -8,6 +8,7 @@ import {
   fieldAt,
   isComparable,
   isRecord,
+  keptTemporalNameOf,
   kindOf,
   namesOf,
   pathOf,
@@ -22,11 +23,14 @@ export function misfitOfWhere(collection: string, where: unknown, contents: read
   if (condition === undefined) return undefined;
   const values = contents.map((content) => comparedContent(content));
   for (const [path, operands] of Map.groupBy(operandsIn(condition), ({ path }) => path)) {
-    const stored = values.flatMap((value) => fieldAt(value, namesOf(path))).filter(isComparable);
+    const found = values.flatMap((value) => fieldAt(value, namesOf(path)));
+    const stored = found.filter(isComparable);
+    const what = path === '' ? 'the value' : `the field ${shown(path)}`;
+    if (stored.length === 0 && found.some((one) => keptTemporalNameOf(one) === 'Duration'))
+      return `In collection ${shown(collection)} ${what} is stored as a Temporal.Duration, which has no order and matches no value.`;
     const fits = ({ operand }: Operand) => stored.map(comparisonWith(operand)).some((order) => !Number.isNaN(order));
     const [[field], [first]] = [stored, operands];
     if (field === undefined || first === undefined || operands.some(fits)) continue;
-    const what = path === '' ? 'the value' : `the field ${shown(path)}`;
     const given = timeOfLimit(first.operand) === undefined ? described(first.operand) : 'a time';
     return `In collection ${shown(collection)} ${what} is stored as ${described(field)}, which the condition compares with ${given}. Values of different kinds never match.`;
   }
