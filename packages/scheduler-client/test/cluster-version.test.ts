@@ -36,6 +36,14 @@ test('a refusal names the older nodes alone', () => {
   expect(refusal).toMatch(/ need release 0\.9 .* older nodes: store 2 at node2$/);
 });
 
+test.for([
+  ['orderedScans', /^orderBy, offset, total .* need release/],
+  ['temporalValues', /^writes of Temporal values need release/],
+  ['indexRows', /^indexes with a part of the key, .* need release/],
+] as const)('the refusal of %s names what the user has asked for', ([feature, text]) => {
+  expect(featureRefusal(feature, storesOf('0.8'))).toMatch(text);
+});
+
 test('a refusal says when only the mark of a directory is missing', () => {
   expect(featureRefusal('indexRows', storesOf('marked', 'unmarked'))).toContain(
     'All nodes are upgraded, and the cluster waits for store 2 at node2 to',

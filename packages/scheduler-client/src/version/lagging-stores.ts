@@ -45,10 +45,18 @@ export function laggingStores(stores: readonly metapb.Store[], version: number):
   };
 }
 
+/** Each feature as the calls that a user has made, in the plural. */
+const featureTexts: Record<ClusterFeature, string> = {
+  comparisons: 'conditions and totals by the present rules of comparison',
+  indexRows: 'indexes with a part of the key, a name that holds a dot, or a Temporal value in their condition',
+  orderedScans: 'orderBy, offset, total and the limit of groups',
+  temporalValues: 'writes of Temporal values',
+};
+
 /** Says why a cluster does not allow a feature, from the scheduler's list of stores. */
 export function featureRefusal(feature: ClusterFeature, stores: readonly metapb.Store[]): string {
   const version = firstVersionOf(feature);
-  return `${feature} need ${versionRefusal(version, stores)}`;
+  return `${featureTexts[feature]} need ${versionRefusal(version, stores)}`;
 }
 
 /** Says why a cluster lacks a version, in words that follow "needs". */
