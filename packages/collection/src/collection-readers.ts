@@ -2,7 +2,7 @@
 
 import { observed, observeMethods, subjectOf } from '@flotilla/client';
 import { optionsFlawOf, type Runtime } from '@flotilla/runtime';
-import type { FenceHolder, SnapshotReader } from '@flotilla/txn-client';
+import type { FenceHolder, SnapshotReader, SnapshotUse } from '@flotilla/txn-client';
 import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
 import { invalid, shown } from './call-options.ts';
 import type { CollectionBase } from './collection-calls.ts';
@@ -69,6 +69,7 @@ export interface Joinable<Calls> {
 export class DatabaseSnapshot<Data> extends ViewReader<Data> implements Snapshot<Data>, AsyncDisposable {
   readonly #home: Home;
   readonly #reader: SnapshotReader;
+  readonly #use: SnapshotUse | undefined;
 
   static {
     observeMethods(DatabaseSnapshot.prototype, keyReads);
@@ -78,6 +79,7 @@ export class DatabaseSnapshot<Data> extends ViewReader<Data> implements Snapshot
     super(...view);
     this.#home = home;
     this.#reader = view[0];
+    this.#use = view[2].use;
   }
 
   in<Value, Key, Input>(collection: CollectionBase<Value, Key, Input>): CollectionView<Value, Key> {
@@ -87,6 +89,7 @@ export class DatabaseSnapshot<Data> extends ViewReader<Data> implements Snapshot
   /** Ends the snapshot: later reads are refused, and its versions may be collected. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#reader.isEnded = true;
+    this.#use?.end();
   }
 }
 

@@ -211,8 +211,14 @@ export async function* itemsOf<Item>(
   itemOf: (pair: BytePair) => Item,
 ): AsyncGenerator<Item> {
   const coming = reader(range);
-  const runs = selectedRuns(types.isPromise(coming) ? await coming : coming, range, selector, limit);
-  for await (const run of runs) for (const pair of run) yield itemOf(pair);
+  const source = types.isPromise(coming) ? await coming : coming;
+  using use = source.keepOpen?.();
+  for await (const run of selectedRuns(source, range, selector, limit)) {
+    for (const pair of run) {
+      use?.note();
+      yield itemOf(pair);
+    }
+  }
 }
 
 /** A collection in one transaction. */

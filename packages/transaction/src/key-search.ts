@@ -35,7 +35,8 @@ export async function searchKey(
   const inTransactions = async (): Promise<boolean> => {
     // A stored key of a collection is also a transactional key, but belongs to other permissions.
     if (!includes(undefined) || isReservedKey(key)) return false;
-    return (await (await client.snapshot({ signal })).get(key)) !== undefined;
+    await using snapshot = await client.snapshot({ signal });
+    return (await snapshot.get(key)) !== undefined;
   };
   const [collections, isTransactional] = await Promise.all([
     inCollections().catch(() => []),

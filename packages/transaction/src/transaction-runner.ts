@@ -280,10 +280,15 @@ export class TransactionRunner<Data> {
     return admit(this.deps, options, transactionWeight, (time) => this.#begin(options, byHand, time), opening);
   }
 
-  /** A snapshot for the program, which waits for admission. */
+  /** A snapshot for the program, which waits for admission. Its versions are held from now on, since the first read may come late. */
   async admittedSnapshot(given: SnapshotOptions = {}): Promise<DatabaseSnapshot<Data>> {
     const options = checkOptionsOf.snapshot(given);
-    return admit(this.deps, options, 1, (time) => this.snapshot(options, time.options.sinceMs), opening);
+    const take = async (time: CallTime) => {
+      const snapshot = await this.snapshot(options, time.options.sinceMs);
+      snapshot.keepOpen();
+      return snapshot;
+    };
+    return admit(this.deps, options, 1, take, opening);
   }
 
   /** `sinceMs` is when the call's time began to run. A snapshot of the present begins with the scan `first`, if that is given. */
@@ -312,19 +317,22 @@ export class TransactionRunner<Data> {
   }
 
   #snapshotOf(reader: SnapshotReader, limits: Pick<SnapshotOptions, 'signal' | 'timeoutMs'>): DatabaseSnapshot<Data> {
-    const noteUse = this.#hold.followUse(reader);
+    const use = this.#hold.followUse(reader);
     return new DatabaseSnapshot(this.home, reader, this.#codec, {
       config: this.deps.config,
       time: () => {
-        noteUse();
+        use.note();
         return new CallTime(this.deps, limits);
       },
-      guard: (work) =>
-        reader.isEnded
-          ? Promise.reject(
-              new TransactionError('transactionEnded', 'the snapshot has ended with the block of its `await using`'),
-            )
-          : work().catch(rethrow),
+      use,
+      guard: (work) => {
+        if (reader.isEnded) {
+          const text = 'the snapshot has ended with the block of its `await using`';
+          return Promise.reject(new TransactionError('transactionEnded', text));
+        }
+        // The first read at a replica chooses the version that has to be held.
+        return (reader.version === 0n ? work().finally(() => use.note()) : work()).catch(rethrow);
+      },
     });
   }
 

@@ -9,6 +9,7 @@ import type { LockResolver } from './lock-resolver.ts';
 import type { NearbyReplicas } from './nearby/nearby-replicas.ts';
 import type { RegionRequests } from './region-requests.ts';
 import type { SecondaryCommits } from './secondary-commits.ts';
+import type { SnapshotUse, Versioned } from './snapshot-use.ts';
 import type { TimestampSource } from './timestamp-source.ts';
 
 /** The schema version that a transaction keeps for each of its entries, by their `keyText`. */
@@ -83,8 +84,8 @@ export interface ClientDependencies {
   readonly clusterVersion: ClusterVersionTracker;
   /** A timestamp before which the history is certainly gone. */
   readonly historyStart: () => Promise<bigint>;
-  /** Keeps a snapshot's versions from garbage collection while it is used. The returned function tells of each use. */
-  readonly followUse: (snapshot: bigint | { readonly version: bigint }) => () => void;
+  /** Keeps a snapshot's versions from garbage collection while it is used. */
+  readonly followUse: (snapshot: Versioned) => SnapshotUse;
   /** Whether `close` was called. */
   readonly isClosed: () => boolean;
   /** Limits the wait of a rollback by hand. */

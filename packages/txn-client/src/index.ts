@@ -67,6 +67,7 @@ export { type RetryPermit, RetryQueue } from './retry-queue.ts';
 export { SecondaryCommits } from './secondary-commits.ts';
 export { SnapshotHold } from './snapshot-hold.ts';
 export { type FirstScan, SnapshotReader } from './snapshot-reader.ts';
+export type { SnapshotUse } from './snapshot-use.ts';
 export { TimestampSource } from './timestamp-source.ts';
 export { ClientTransaction } from './transaction.ts';
 export type { EntryAccess, PairReader, Transaction, TransactionBody } from './transaction-calls.ts';

@@ -45,6 +45,10 @@ export class NearbyReader extends SnapshotReader {
     return this.snapshot.version;
   }
 
+  override get heldVersion(): bigint {
+    return this.snapshot.likelyVersion;
+  }
+
   /** The reader of one lookup by an index, which begins with the scan `first` if that is given. Each read has the time that `limits` give. */
   async forLookup(limits: CallOptions, first: FirstScan | undefined): Promise<PairReader> {
     const deps = this.#deps;
@@ -52,14 +56,15 @@ export class NearbyReader extends SnapshotReader {
       work().catch((error: unknown) => Promise.reject(toTransactionError(error)));
     this.#isForLookup = true;
     if (first !== undefined) await guard(() => this.readAhead(first, new CallTime(deps, limits)));
-    const noteUse = deps.followUse(this);
+    const use = deps.followUse(this);
     return new ViewReader(this, codecOf('bytes'), {
       config: deps.config,
       time: () => {
-        noteUse();
+        use.note();
         return new CallTime(deps, limits);
       },
       guard,
+      use,
     });
   }
 

@@ -56,6 +56,11 @@ export class NearbySnapshot {
     this.#proposed = known === 0n ? 0n : laterOf(known, this.#minVersion);
   }
 
+  /** The version, or the one that a taken snapshot will propose at its first read; else 0. */
+  get likelyVersion(): bigint {
+    return this.version === 0n && this.#isTaken ? this.#proposed : this.version;
+  }
+
   /** Whether replicas answer a method. */
   static takes({ path }: { readonly path: string }): boolean {
     return fields.has(path);

@@ -15,6 +15,7 @@ import type { PairAhead } from './read-memory.ts';
 import type { ReadSet } from './read-set.ts';
 import { addPairs, addRange, countLasting, matchingPairs } from './row-reads.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
+import type { SnapshotUse } from './snapshot-use.ts';
 import { TransactionError } from './transaction-error.ts';
 import { checkKeySize, type WriteBuffer } from './write-buffer.ts';
 
@@ -57,6 +58,8 @@ export interface ViewOptions {
   readonly writes?: WriteBuffer | undefined;
   /** Takes note of what is read. */
   readonly reads?: ReadSet | undefined;
+  /** Holds the versions of a snapshot. Those of a transaction are held until it ends. */
+  readonly use?: SnapshotUse | undefined;
   /** Runs what may fail. */
   readonly guard: <T>(work: () => Promise<T>) => Promise<T>;
 }
@@ -116,9 +119,18 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   /** Scans by options that `ownScanOptions` has made. */
   async *scanOwn(options: ScanOptions): AsyncGenerator<Pair<Data>> {
+    using use = this.keepOpen();
     for await (const run of this.scanRuns(rangeOf(options), options.limit ?? Number.POSITIVE_INFINITY)) {
-      for (const { key, value } of run) yield { key: this.#codec.decode(key), value: this.#codec.decode(value) };
+      for (const { key, value } of run) {
+        use?.note();
+        yield { key: this.#codec.decode(key), value: this.#codec.decode(value) };
+      }
     }
+  }
+
+  /** As `SnapshotUse.keepOpen`, for a scan whose pace the program sets. */
+  keepOpen(): SnapshotUse | undefined {
+    return this.#options.use?.keepOpen();
   }
 
   /** Scans keys as they are stored. */

@@ -10,6 +10,7 @@ import {
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { physicalPartOf } from '@flotilla/txn-format';
 import type { ClientDependencies, Reader } from './client-dependencies.ts';
+import { SnapshotUse, UsedSnapshots, type Versioned } from './snapshot-use.ts';
 
 /**
  * The record of a client that keeps old versions from being collected: until when the client lives, and the oldest snapshot that it
@@ -24,7 +25,7 @@ export interface Hold {
 
 const holdPrefix = Buffer.from(snapshotHoldPrefix);
 const holdEnd = prefixEnd(holdPrefix);
-/** A hold of a client that has died ends by itself; a snapshot that nobody reads for so long is no longer held. */
+/** A hold of a client that has died ends by itself. */
 const holdLifeMs = 60_000;
 
 const { TinyKv } = tinykvpb;
@@ -37,12 +38,14 @@ export class SnapshotHold {
   readonly #deps: ClientDependencies;
   readonly #key: Uint8Array;
   readonly #live = new TransientMap<Reader, Reader>();
+  readonly #snapshots: UsedSnapshots;
   #timer: TimerHandle | undefined;
   #isHeld = false;
   #isClosed = false;
 
   constructor(deps: ClientDependencies) {
     this.#deps = deps;
+    this.#snapshots = new UsedSnapshots(deps.runtime.clock, deps.config.holdAfterMs / 2, () => this.#start());
     const id = Buffer.allocUnsafe(8);
     for (let index = 0; index < 8; index += 1) id[index] = deps.runtime.random.integer(0, 256);
     this.#key = Buffer.concat([holdPrefix, id]);
@@ -52,9 +55,7 @@ export class SnapshotHold {
   follow(transaction: Reader): void {
     if (this.#isClosed) return;
     this.#live.set(transaction, transaction);
-    const { config, inBackground, runtime } = this.#deps;
-    this.#timer ??= runtime.timers.every(config.holdAfterMs / 2, () => inBackground(() => this.#renew()));
-    this.#timer.keepAlive?.(false);
+    this.#start();
   }
 
   /** Forgets a transaction that has ended: most live for a few milliseconds. */
@@ -62,25 +63,9 @@ export class SnapshotHold {
     this.#live.delete(transaction);
   }
 
-  /** Follows a snapshot for as long as it is used from time to time and is not ended. The caller tells of each use. A reader's version is 0 while it is open. */
-  followUse(snapshot: bigint | { readonly version: bigint; readonly isEnded?: boolean }): () => void {
-    const { config, runtime } = this.#deps;
-    const beganMs = runtime.clock.monotonicMs();
-    let usedMs = beganMs;
-    // Most snapshots end before they are followed, and an object with a getter of its own is slow to make.
-    let view: Reader | undefined;
-    return () => {
-      usedMs = runtime.clock.monotonicMs();
-      if (usedMs - beganMs < config.holdAfterMs / 2) return;
-      view ??= {
-        get snapshotVersion(): bigint | undefined {
-          if (typeof snapshot !== 'bigint' && snapshot.isEnded) return undefined;
-          const version = typeof snapshot === 'bigint' ? snapshot : snapshot.version || undefined;
-          return runtime.clock.monotonicMs() - usedMs < holdLifeMs ? version : undefined;
-        },
-      };
-      this.follow(view);
-    };
+  /** Follows a snapshot for as long as it is used from time to time. */
+  followUse(snapshot: Versioned): SnapshotUse {
+    return new SnapshotUse(this.#snapshots, snapshot);
   }
 
   /** Whether the transaction that began at `start` is followed and has not ended. */
@@ -94,6 +79,13 @@ export class SnapshotHold {
     this.#stop();
   }
 
+  #start(): void {
+    if (this.#isClosed || this.#timer !== undefined) return;
+    const { config, inBackground, runtime } = this.#deps;
+    this.#timer = runtime.timers.every(config.holdAfterMs / 2, () => inBackground(() => this.#renew()));
+    this.#timer.keepAlive?.(false);
+  }
+
   #stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -101,13 +93,13 @@ export class SnapshotHold {
 
   async #renew(): Promise<void> {
     const { config, timestamps } = this.#deps;
-    let oldest: bigint | undefined;
+    let oldest = this.#snapshots.sweep();
     for (const one of this.#live.values()) {
       const version = one.snapshotVersion;
       if (version === undefined) this.#live.delete(one);
       else if (oldest === undefined || version < oldest) oldest = version;
     }
-    if (this.#live.size === 0) this.#stop();
+    if (oldest === undefined) this.#stop();
     if (oldest === undefined && !this.#isHeld) return;
     const now = physicalPartOf(await timestamps.next());
     if (oldest !== undefined && now - physicalPartOf(oldest) < config.holdAfterMs) return;

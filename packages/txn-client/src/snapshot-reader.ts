@@ -53,7 +53,7 @@ export interface OwnLocks {
  * or a scan has found out about a lock does not count for the next one.
  */
 export class SnapshotReader {
-  /** Whether the program has ended the snapshot, whose versions are then no longer held. */
+  /** Whether the program has ended the snapshot. */
   isEnded = false;
   /** Whether the leader that began the snapshot has found no key in the `probe` of its first scan. */
   isProbeEmpty = false;
@@ -105,6 +105,11 @@ export class SnapshotReader {
   }
 
   get version(): bigint {
+    return this.#version;
+  }
+
+  /** See `Versioned`. */
+  get heldVersion(): bigint {
     return this.#version;
   }
 

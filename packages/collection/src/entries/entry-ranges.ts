@@ -46,7 +46,7 @@ export async function* scanEntries<Item>(
   const reader =
     given ?? (await withinTime(deps, options, (time) => SnapshotReader.forScan(first, firstPairs, deps, time)));
   const parts = given === undefined && reader.isProbeEmpty ? [numbers] : stretches;
-  const noteUse = deps.followUse(reader);
+  using use = deps.followUse(reader).keepOpen();
   const timeOfPage = () => new CallTime(deps, options);
   let left = options.limit;
   if (left === 0) return;
@@ -54,7 +54,7 @@ export async function* scanEntries<Item>(
     for (const part of parts)
       for await (const page of reader.scan(part, timeOfPage, firstPairs)) {
         for (const pair of page) {
-          noteUse();
+          use.note();
           if (options.signal?.aborted === true) timeOfPage().throwIfCancelled();
           yield itemOf(pair);
           left -= 1;
@@ -88,7 +88,7 @@ async function visitStretch(
   options: CollectionCallOptions,
 ): Promise<number> {
   const { version } = reader;
-  const noteUse = deps.followUse(reader);
+  const use = deps.followUse(reader);
   const end = clusterKeyOf(range.end);
   let count = 0;
   let from: Uint8Array | undefined = clusterKeyOf(range.start);
@@ -100,7 +100,7 @@ async function visitStretch(
       const { passLocks } = reader;
       return kvrpcpb.VisitEntriesRequest.create({ ...bounds, context, version, deletes, passLocks, overrules });
     };
-    noteUse();
+    use.note();
     from = await withinTime(deps, options, async (time) => {
       while (true) {
         const { kvVisitEntries } = flotillapb.Transactions;

@@ -13,6 +13,7 @@ import {
   type ClientTransaction,
   hasFeature,
   type SnapshotReader,
+  type SnapshotUse,
   TransactionError,
 } from '@flotilla/txn-client';
 import { type Condition, encodeCondition } from '@flotilla/txn-format';
@@ -74,7 +75,7 @@ export class Clearing {
   readonly #deps: IndexDependencies;
   /** The snapshot in which the call began. */
   readonly #reader: SnapshotReader;
-  readonly #noteUse: () => void;
+  readonly #use: SnapshotUse;
   readonly #limits: CollectionCallOptions;
   readonly #where: Selector | undefined;
   #readEntries = firstReadEntries;
@@ -93,7 +94,7 @@ export class Clearing {
   ) {
     this.#deps = deps;
     this.#reader = reader;
-    this.#noteUse = deps.followUse(reader);
+    this.#use = deps.followUse(reader);
     this.#limits = limits;
     this.#where = where;
   }
@@ -158,7 +159,7 @@ export class Clearing {
       learnFrom: (error, time) => deps.indexes.learnFrom(error, time),
     };
     for await (const { count, left } of clearedPages(deps, order, this.#limits)) {
-      this.#noteUse();
+      this.#use.note();
       this.count += count;
       await this.#byTransactions(left, goes);
     }
@@ -180,7 +181,7 @@ export class Clearing {
         size = outcome.examined;
         return outcome;
       };
-      this.#noteUse();
+      this.#use.note();
       try {
         const { deleted, examined } = await this.#deps.transact(run, this.#limits);
         this.count += deleted;

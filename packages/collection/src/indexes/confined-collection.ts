@@ -20,6 +20,7 @@ import type {
   EntryAccess,
   PairReader,
   SnapshotReader,
+  SnapshotUse,
 } from '@flotilla/txn-client';
 import { byTransaction, CallTime, maxReadsUnderWay, toTransactionError, yieldTo } from '@flotilla/txn-client';
 import {
@@ -156,14 +157,14 @@ export class ConfinedSnapshot {
   readonly #collection: string;
   readonly #reader: SnapshotReader;
   readonly #options: CollectionCallOptions;
-  readonly #noteUse: () => void;
+  readonly #use: SnapshotUse;
 
   constructor(deps: ClientDependencies, collection: string, reader: SnapshotReader, options: CollectionCallOptions) {
     this.#deps = deps;
     this.#collection = collection;
     this.#reader = reader;
     this.#options = options;
-    this.#noteUse = deps.followUse(reader);
+    this.#use = deps.followUse(reader);
   }
 
   readState(): Promise<SchemaState> {
@@ -177,7 +178,7 @@ export class ConfinedSnapshot {
     const timeOfPage = () => new CallTime(this.#deps, this.#options);
     try {
       for await (const page of this.#reader.scan(entriesBehind(this.#collection, after), timeOfPage, firstPairs)) {
-        this.#noteUse();
+        this.#use.note();
         yield page;
       }
     } catch (error) {
@@ -193,7 +194,7 @@ export class ConfinedSnapshot {
       ends.every(({ key }) => hasPrefix(key, prefix)),
       "a schema change writes only its collection's rows",
     );
-    this.#noteUse();
+    this.#use.note();
     return withinTime(this.#deps, this.#options, (time) => sendRows(this.#deps, this.#reader.version, rows, time));
   }
 }

@@ -423,9 +423,11 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
       options,
       (all, most) => scanForEntries(all, most, selector),
     );
+    using use = reader.keepOpen?.();
     for await (const run of this.#entryRuns(reader, rows, range, fields, limit, selector)) {
       for (const pair of run) {
         throwIfCancelled(signal);
+        use?.note();
         yield itemOf(pair);
       }
     }

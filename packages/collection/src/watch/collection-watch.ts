@@ -184,7 +184,8 @@ export class CollectionWatch<Item> implements AsyncIterableIterator<Item> {
 
   async *#entries(version: bigint): Pages<Item> {
     const reader = new SnapshotReader(version, this.#deps);
-    const noteUse = this.#deps.followUse(version);
+    using use = this.#deps.followUse(reader).keepOpen();
+    const noteUse = () => use.note();
     for (let range of this.#plan.ranges) {
       while (true) {
         const page = await this.#persist((time) => reader.scan(range, () => time.renewed(), 1_024).next());
