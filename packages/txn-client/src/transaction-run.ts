@@ -123,7 +123,10 @@ export class TransactionRun {
       return;
     }
     const what = this.#state.type === 'committing' ? 'is being committed' : 'has ended';
-    throw new TransactionError('transactionEnded', `the transaction ${what}; was an await forgotten?`);
+    // A timer that will write looks like one that has lost a `Promise.race`, so the commit can neither wait for timers nor refuse them.
+    const isLate = this.begin.isOfProgram === true && this.#state.type !== 'rolledBack';
+    const loss = isLate ? ': its function had returned before this call, so only its earlier writes count' : '';
+    throw new TransactionError('transactionEnded', `the transaction ${what}${loss}; was an await forgotten?`);
   }
 
   /** @throws {TransactionError} as `checkActive` does, and once a commit was tried. */

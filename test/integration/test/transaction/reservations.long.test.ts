@@ -306,6 +306,16 @@ describe('a closure that forgets an await', () => {
     expect(await outcomeOf(forgotten)).toEqual(['transactionEnded', 0]);
   });
 
+  test('is told that a write behind a timer has missed the commit', async () => {
+    let late: Promise<unknown> | undefined;
+    const outcome = await outcomeOf((stock) => {
+      late = sleep(100).then(() => stock.put('a', 1));
+      return late;
+    });
+    expect(outcome).toEqual([undefined, 1]);
+    await expect(late).rejects.toThrow('its function had returned before this call, so only its earlier writes count');
+  });
+
   test('commits if no write follows the read', async () => {
     expect(await outcomeOf((stock) => stock.get('a'))).toEqual([undefined, 1]);
   });
