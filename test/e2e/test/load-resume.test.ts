@@ -26,7 +26,8 @@ test(
     await checkpointPast(first, file, 0);
     const stopped = await first.stop('SIGINT');
     expect(stopped.code).toBe(130);
-    const [, told] = /everything up to line ([\d,]+) is loaded; run the same command again/.exec(stopped.errors) ?? [];
+    const [, told] =
+      /everything up to line ([\d,]+) is loaded.*; run the same command again/.exec(stopped.errors) ?? [];
     const line = Number(told?.replaceAll(',', ''));
     expect(line).toBeGreaterThan(0);
     expect(line).toBeLessThan(records.length);

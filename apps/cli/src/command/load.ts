@@ -191,7 +191,12 @@ async function report(
     await terminal.write(`${JSON.stringify({ end: end.type, ...counts, ...reason })}\n`);
   }
   const again = load.isResumable ? 'run the same command again to go on from there' : 'it starts over when run again';
-  const upTo = line === 0 ? 'nothing was loaded' : `everything up to line ${grouped(line)} is loaded; ${again}`;
+  const beyond = loader.records - loader.prefix.records;
+  const later = `${grouped(beyond)} later ${beyond === 1 ? 'record' : 'records'}`;
+  const also = beyond === 0 ? '' : `, and ${later} too`;
+  const none =
+    beyond === 0 ? 'nothing was loaded' : `the first line is not loaded, but ${later} ${beyond === 1 ? 'is' : 'are'}`;
+  const upTo = line === 0 ? none : `everything up to line ${grouped(line)} is loaded${also}; ${again}`;
   const say = (text: string): void => terminal.writeError(`${text}\n`);
   if (end.type === 'complete') {
     const skipped = loader.skipped === 0 ? '' : `, ${grouped(loader.skipped)} lines skipped`;

@@ -60,6 +60,12 @@ test('load names the one line that a unique index refuses, and skips no other', 
   await bench.run('index', 'create', 'email', '--on', 'email', '--unique', '--in', 'users');
   expect(await bench.run('load', file, '--in', 'users')).toBe(65);
   expect(bench.terminal.errors).toContain("line 30: index 'email'");
+  expect(bench.terminal.errors).toContain('everything up to line 29 is loaded, and 10 later records too;');
+  expect(await transactions.client.collection('users').count()).toBe(39);
+  await writeFile(`${file}.tsv`, 'v1\t{"email":"e1"}\nv2\t{"email":"f2"}\n');
+  expect(await bench.run('load', `${file}.tsv`, '--in', 'users')).toBe(65);
+  expect(bench.terminal.errors).toContain('the first line is not loaded, but 1 later record is;');
+  await transactions.client.collection('users').delete('v2');
   expect(await bench.run('load', file, '--in', 'users', '--skip-bad', '--restart')).toBe(0);
   expect(await transactions.client.collection('users').count()).toBe(39);
 });
