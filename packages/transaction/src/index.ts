@@ -196,7 +196,7 @@ export {
   versionOf,
   withShownKeys,
 } from '@flotilla/txn-format';
-export { writeRefusalOf } from './internal-collections.ts';
+export { unfinishedRestoresName, writeRefusalOf } from './internal-collections.ts';
 export { type KeyPlaces, type KeySearchOptions, searchKey } from './key-search.ts';
 export { mostLoadSeconds, slowCallMs, usualLoadSeconds } from './load/load-limits.ts';
 export { type LoadQuestion, LoadReader } from './load/load-reader.ts';

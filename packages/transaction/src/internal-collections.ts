@@ -3,8 +3,8 @@
 import { shellWord } from '@flotilla/collection';
 import { queueCollectionPrefix } from '@flotilla/txn-format';
 
-/** The collection in which `flotilla restore --in` notes its targets until they are whole. */
-const unfinishedRestoresName = 'restores:unfinished';
+/** The collection in which `flotilla restore --in` notes its targets until they are whole. Its keys are their names. */
+export const unfinishedRestoresName = 'restores:unfinished';
 
 /** Why the entries of an internal collection may not be changed by hand, and what to do instead; `undefined` for a user's collection. */
 export function writeRefusalOf(collection: string): string | undefined {

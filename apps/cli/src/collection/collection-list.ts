@@ -1,5 +1,6 @@
 import { hasCode } from '@flotilla/runtime';
 import type { CollectionSize } from '@flotilla/transaction';
+import { unfinishedRestoresName } from '@flotilla/transaction';
 import type { DataAccess } from '../cluster-connection.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -8,7 +9,7 @@ import type { Terminal } from '../terminal.ts';
 import { TextTable } from '../text-table.ts';
 import { escapeTsvField } from '../tsv-field.ts';
 import { withDataToRead } from '../with-keys.ts';
-import { unfinishedName, warnOfUnfinished } from './unfinished-restores.ts';
+import { warnOfUnfinished } from './unfinished-restores.ts';
 
 interface Listing {
   readonly collections: readonly string[];
@@ -52,7 +53,7 @@ async function list(context: CommandContext, data: DataAccess, wantsSizes: boole
     const sizes = await readSizes();
     return { collections: sizes.flatMap(({ collection, kind }) => (kind === 'index' ? [] : collection)), sizes };
   }
-  if (collections.includes(unfinishedName)) await warnOfUnfinished(context, client, collections);
+  if (collections.includes(unfinishedRestoresName)) await warnOfUnfinished(context, client, collections);
   return { collections, sizes: wantsSizes ? await readSizes() : undefined };
 }
 

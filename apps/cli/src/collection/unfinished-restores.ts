@@ -1,10 +1,7 @@
 // A collection is restored in many transactions. From before the first to after the last, it has an entry in the collection
 // `restores:unfinished`. That entry tells people that the collection is not whole, and lets the same restore go on.
-import type { Collection, TransactionClient } from '@flotilla/transaction';
+import { type Collection, type TransactionClient, unfinishedRestoresName } from '@flotilla/transaction';
 import type { CommandContext } from '../command-context.ts';
-
-/** The name of the collection of unfinished restores. Its keys are the names of their targets. */
-export const unfinishedName = 'restores:unfinished';
 
 /** What a collection is being restored from. */
 export interface RestoreOrigin {
@@ -18,7 +15,7 @@ export interface RestoreOrigin {
 
 /** The restores that have begun and not ended. */
 export function unfinishedRestores(client: TransactionClient<Uint8Array>): Collection<RestoreOrigin> {
-  return client.collection<RestoreOrigin>(unfinishedName);
+  return client.collection<RestoreOrigin>(unfinishedRestoresName);
 }
 
 /** Warns of each of the collections whose restore has not ended. A user who may not read that gets no warning. */

@@ -2,8 +2,8 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { indexCatalogKey, indexRowsPrefix } from '@flotilla/region';
+import { unfinishedRestoresName } from '@flotilla/transaction';
 import { expect, onTestFinished, test } from 'vitest';
-import { unfinishedName } from '../../src/collection/unfinished-restores.ts';
 import { CommandBench } from '../run-command.ts';
 import { openMemoryTransactions } from '../transaction/memory-transactions.ts';
 
@@ -51,7 +51,7 @@ test("no command changes a queue's records, and each names the right way", async
   expect(await run(`txn --in queue:mails ${await fileOf('get.txt', 'get id/welcome\n')}`, 0)).toMatch(
     /^id\/welcome\t./,
   );
-  expect(await run(`delete --in ${unfinishedName} orders`, 64)).toContain('flotilla restore');
+  expect(await run(`delete --in ${unfinishedRestoresName} orders`, 64)).toContain('flotilla restore');
 });
 
 test('a transaction of the command reaches neither the catalog nor the rows of an index', async () => {
