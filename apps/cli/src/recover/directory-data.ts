@@ -48,16 +48,20 @@ function rangesOf(read: ReadKeys): readonly KeyRange[] {
 }
 
 /** Resolves with the path of a directory that has all data. Its timestamps have leapt, so that no lock of a former transaction is waited for. */
-async function makeClusterOfCopy(context: CommandContext, { gather, scheduler, stores }: Remains): Promise<string> {
+async function makeClusterOfCopy(context: CommandContext, remains: Remains): Promise<string> {
+  const { gather, loggedCommitMs, scheduler, stores } = remains;
   const { interrupt: signal, runtime } = context;
   const [first] = stores;
   const { copy } = first;
   await gather();
   const nowMs = runtime.clock.wallMs();
   // The scheduler of `open()` has given out every timestamp in its directory, so its mark spares the search for the latest commit.
+  // The raft log ends with the latest commits, and so shows a mark that is stale, as in a copy that was made while the directory was in use.
   const markMs = stores.length === 1 && first.directory.kind === 'embedded' ? scheduler?.timestampMarkMs : undefined;
   const lastMs =
-    markMs === undefined ? await timeAfterCommits(context, first, scheduler) : Math.max(markMs, Math.floor(nowMs));
+    markMs === undefined || markMs < loggedCommitMs
+      ? await timeAfterCommits(context, first, scheduler)
+      : Math.max(markMs, Math.floor(nowMs));
   await copy.discard('log');
   await copy.discard('scheduler');
   await beginSuccessor({
