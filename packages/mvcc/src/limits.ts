@@ -85,6 +85,8 @@ export const defaultTransactionLimits = {
   backlogLogBytes: 8 * mib,
   /** The requests that read without a quorum after a confirmation of their snapshot; 0 turns `ConfirmedSnapshots` off. */
   readsPerConfirmation: 64,
+  /** The ranges of a commit that its leader reads although it remembers them to be untouched, to assert that. Only tests pay for this. */
+  auditedRanges: 0,
   /** Single writes to collections that share a raft command. */
   writesPerGroup: 256,
   /** The entries that one request of a `clear` visits, and that share a raft command. */

@@ -10,18 +10,21 @@
 // Invariant: a check waits only for steps that commit earlier than its own, so no two wait for each other.
 import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isReservedKey, isReservedRange, keyText } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
 import { expiryOf, holdsRange, laterOf, maxTimestamp } from '@flotilla/txn-format';
 import type { NameRange } from './commits/earliest-changes.ts';
 import { IntervalTree } from './commits/interval-tree.ts';
 import { fetchTimestamps } from './entries/step-timestamps.ts';
 import type { HeldKeys } from './latches.ts';
 import type { LeaderMemory } from './memory/region-knowledge.ts';
+import { TombstoneRuns } from './memory/tombstone-runs.ts';
 import { checkRegion } from './region-check.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { RegionView } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
 import type { ReadVerdict } from './steps/prewrite.ts';
 import { byName, findChange, findChangedKey } from './steps/scan.ts';
+import { createShortcutHits } from './transaction-stats.ts';
 import { remembers } from './watch/watched-region.ts';
 
 /** So many written keys in its ranges nearly always end a transaction. Further ones are not kept, and leave the check to the client. */
@@ -109,19 +112,22 @@ export class ReadCheck {
 
   /** Takes the reads through the region check, and passes the ranges. No latch is held meanwhile, since a pass may be long. */
   async #begin(): Promise<errorpb.Error | undefined> {
-    const { knowledge, storage } = this.#steps;
+    const { knowledge, limits, storage } = this.#steps;
     const { ranges } = this.#reads;
     const entered = checkRegion(storage, contextOf(this.#request), this.#reads);
     if (entered.type === 'refused') return entered.error;
     if (!ranges.every((range) => holdsRange(entered.value, range))) return undefined;
     const memory = knowledge.memory(entered.value);
     const touched: kvrpcpb.ReadRange[] = [];
+    const unread: kvrpcpb.ReadRange[] = [];
     for (const range of ranges) {
       const names = { from: keyText(range.startKey), to: keyText(range.endKey) || endOfNames };
       this.#follow(range, names, memory);
-      if (this.#isUntouched(names, entered.value, memory)) this.#steps.hits.unreadRanges += 1;
+      if (this.#isUntouched(names, entered.value, memory)) unread.push(range);
       else touched.push(range);
     }
+    this.#steps.hits.unreadRanges += unread.length;
+    if (limits.auditedRanges > 0) await this.#audit(unread.slice(0, limits.auditedRanges), entered.value);
     if (touched.length > 0) {
       // These may have been proposed already.
       await Promise.all(this.#holdersInRanges().map((held) => held.released()));
@@ -139,6 +145,24 @@ export class ReadCheck {
     const start = this.#request.startVersion;
     if (!remembers(this.#steps, view, start) || locked.mayHaveLockOrExpiryIn(names)) return false;
     return recent.commits.anyAfter(start, names) === 0n;
+  }
+
+  /** Asserts that a pass without any cache finds nothing in ranges that count as untouched, in the data of the moment of that decision. */
+  async #audit(ranges: readonly kvrpcpb.ReadRange[], view: RegionView): Promise<void> {
+    const snapshot = ranges.length === 0 ? undefined : view.snapshot?.();
+    if (snapshot === undefined) return;
+    const question = { startVersion: this.#request.startVersion, version: anyCommit, passLocks: [] };
+    const isExpired = (_key: Uint8Array, value: Uint8Array): boolean => expiryOf(value) !== undefined;
+    const { limits } = this.#steps;
+    const help = { isExpired, limits, tombstones: new TombstoneRuns(limits, createShortcutHits()) };
+    try {
+      for (const range of ranges) {
+        const found = await findChange(snapshot, range, question, help);
+        assert(found === undefined, 'a range that is not read again has no later commit, lock or expiry', { found });
+      }
+    } finally {
+      await snapshot.close();
+    }
   }
 
   #follow(range: kvrpcpb.ReadRange, names: NameRange, { recent }: LeaderMemory): void {

@@ -80,6 +80,8 @@ const transaction: {
   backlogRecords: { tiny: [2, 12] },
   backlogLogBytes: { off: 0, tiny: [2_000], isRare: true },
   readsPerConfirmation: { off: 0, tiny: [1, 2], isRare: true },
+  // More instead of tiny: the default audits nothing.
+  auditedRanges: { tiny: [16], loadsDisk: true },
   writesPerGroup: { tiny: [1, 2], loadsDisk: true },
   clearedPerRequest: { tiny: [1, 3], loadsDisk: true },
   keysPerHeadRead: { tiny: [1, 2] },

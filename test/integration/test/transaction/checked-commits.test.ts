@@ -1,6 +1,8 @@
 // A serializable transaction whose reads and writes lie in one region is checked and committed by that region's leader, in one step.
 import type { StoreChannels } from '@flotilla/client';
+import { dataKey } from '@flotilla/engine';
 import { eraftpb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { collectionPrefix } from '@flotilla/region';
 import { ProtocolClient, TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf, type TransactionError, timestampOf } from '@flotilla/transaction';
 import { describe, expect, test } from 'vitest';
@@ -134,6 +136,7 @@ describe('with reads of a collection', () => {
 });
 
 describe('a range that was read', () => {
+  const audited = { transactionLimits: { auditedRanges: 1 } };
   const notesOf = (db: Client) => db.collection<number>('notes');
 
   /** Commits a transaction that has read the notes from `m` to `p`, and tells whether the leader has read that range again. */
@@ -158,8 +161,23 @@ describe('a range that was read', () => {
     return { busy, db, put: (key: string, options = {}) => cluster.run(notesOf(db).put(key, 1, options)) };
   }
 
+  test('breaks an audit if it has a commit of which the leader has no note', async () => {
+    await using cluster = await TestCluster.start(1, audited);
+    const { db } = await start(cluster);
+    const { kvEngine } = await cluster.awaitLeader();
+    const headOf = (key: string) =>
+      dataKey('write', clusterKeyOf(Buffer.concat([collectionPrefix('notes'), Buffer.from(key)])));
+    await commitAfter(cluster, db, async () => {
+      await cluster.run(notesOf(db).put('x', 1));
+      const batch = kvEngine.batch();
+      batch.put(headOf('o'), kvEngine.getSync(headOf('x')) as Uint8Array);
+      await cluster.run(kvEngine.write(batch, { sync: true }));
+    });
+    expect(String(cluster.brokenInvariants.splice(0))).toContain('a range that is not read again');
+  });
+
   test('is read again only after a commit in it', async () => {
-    await using cluster = await TestCluster.start(1);
+    await using cluster = await TestCluster.start(1, audited);
     const { db, put } = await start(cluster);
     expect(await commitAfter(cluster, db, () => put('p'))).toEqual({ outcome: 'committed', isReadAgain: false });
     expect(await commitAfter(cluster, db, () => put('m'))).toEqual({ outcome: 'conflict', isReadAgain: true });
