@@ -35,6 +35,12 @@ export const checkedCommitMutants: readonly Mutant[] = [
     edits: [{ module, find: 'locked.mayHaveLockOrExpiryIn(names)', replace: 'false' }],
   },
   {
+    id: 'extent-without-reads',
+    description: 'the extent of a commit leaves its reads out, so that the scheduler never hears what a boundary costs',
+    profile: 'scenes',
+    edits: [{ module: 'txn-client/prewriter', find: '[...written, ...read]', replace: 'written' }],
+  },
+  {
     id: 'phantom-behind-the-pass',
     description: 'a leader overlooks what is written into a range between its pass and its decision',
     profile: 'scenes',

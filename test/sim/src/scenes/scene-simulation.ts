@@ -6,6 +6,7 @@ import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
 import { racingCheckedCommits } from './checked-commit-scene.ts';
 import { queriesFromColumnCache } from './column-cache-scene.ts';
+import { commitsAcrossBoundary } from './commit-extent-scene.ts';
 import {
   abandonedBuild,
   formerWriterBehindSplit,
@@ -47,6 +48,7 @@ export const scenes: readonly Scene[] = [
   racingCheckedCommits,
   newcomersWithoutIndexes,
   queriesFromColumnCache,
+  commitsAcrossBoundary,
 ];
 
 /** The scene that a seed of the profile `scenes` plays. */
