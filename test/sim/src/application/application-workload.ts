@@ -108,7 +108,7 @@ export class ApplicationWorkload {
     const updates = fixturesIn(entries).reduce((sum, fixture) => sum + fixture.updates, 0);
     if (updates < this.counts.updates || updates > this.#updates)
       this.violation ??= `the entries have ${updates} updates; ${this.counts.updates} of ${this.#updates} were acknowledged`;
-    const adds = entries.filter(({ value }) => value.startsWith('added'));
+    const adds = entries.filter(({ value }) => value.startsWith('"added'));
     if (new Set(adds.map(({ value }) => value)).size < adds.length) this.violation ??= 'an add has stored twice';
     for (const [value, key] of this.#added) {
       if (!adds.some((one) => one.key === key && one.value === value)) this.violation ??= `${value} is not at ${key}`;
@@ -118,7 +118,7 @@ export class ApplicationWorkload {
   async #add(client: Client, random: Random): Promise<void> {
     const items = itemsOf(client);
     this.#adds += 1;
-    const value = `added ${this.#adds}`;
+    const value = JSON.stringify(`added ${this.#adds}`);
     const adding =
       random.fraction() < 0.5 ? items.add(value) : client.transaction(async (tx) => tx.in(items).add(value));
     this.#added.set(value, await adding);
