@@ -107,7 +107,7 @@ class ApplicationUsers implements SimulationExtension {
   async #finish(cluster: TestCluster): Promise<void> {
     const patient = cluster.createTransactionClient('last process', { config: { timeoutMs: limitMs } });
     await this.#workload.finish(patient);
-    const version = await itemsOf(patient).put('last', 'last');
+    const version = await itemsOf(patient).put('last', '"last"');
     while (!this.#watcher.hasReached(version)) await cluster.clock.timers.sleep(100);
     await patient.close();
   }
