@@ -33,9 +33,13 @@ export class ValueCipher {
 
   /**
    * @param fill A source of cryptographically random bytes; the system's unless given.
-   * @throws {ValidationError} when there is no key, one has not 32 bytes, or two share an id.
+   * @throws {ValidationError} when there is no key, one lacks its id or has not 32 bytes, or two share an id.
    */
   constructor(keys: readonly EncryptionKey[], fill: (bytes: Uint8Array) => void = randomFillSync) {
+    // A value that is stored without the id of its key could never be read.
+    if (!Array.isArray(keys) || !keys.every((one) => typeof one?.id === 'string' && one.key?.length !== undefined)) {
+      throw new ValidationError('encryptionKeys: must be a list of { id, key }, each with a string and 32 bytes');
+    }
     if (keys.length === 0) throw new ValidationError('encryption: at least one key is needed');
     for (const { id, key } of keys) {
       if (key.length !== keyBytes) {

@@ -45,3 +45,14 @@ test('keys of the wrong length, none, or two of one id are refused', () => {
   expect(() => new ValueCipher([{ id: 'k', key: new Uint8Array(16) }])).toThrow('key "k" has 16 bytes, not 32');
   expect(() => new ValueCipher([keyOf('k', 1), keyOf('k', 2)])).toThrow('two keys have the id "k"');
 });
+
+const secret = new Uint8Array(32);
+test.each([
+  ['a key without an id', [{ key: secret }]],
+  ['a number as the id', [{ id: 1, key: secret }]],
+  ['an id without a key', [{ id: 'k', key: undefined }]],
+  ['bare bytes', [secret]],
+  ['a key outside a list', { id: 'k', key: secret }],
+])('encryptionKeys refuses %s', (_, keys) => {
+  expect(() => new ValueCipher(keys as never)).toThrow('encryptionKeys: must be a list of { id, key }');
+});
