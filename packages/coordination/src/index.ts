@@ -42,7 +42,7 @@ export { type ConfigDiff, linesBetween } from './config-center/config-diff.ts';
 export { ConfigLayout } from './config-center/config-layout.ts';
 export type { ConfigCallOptions, ConfigSetOptions, ConfigWriteOptions } from './config-center/config-options.ts';
 export { ConfigRecords, type WriteNote } from './config-center/config-record.ts';
-export type { ConfigSchemaRule } from './config-center/config-schema.ts';
+export type { ConfigSchema, ConfigSchemaRule } from './config-center/config-schema.ts';
 export {
   type ConfigChange,
   ConfigChangeType,

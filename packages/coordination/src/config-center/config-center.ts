@@ -1,6 +1,5 @@
 import { inspect } from 'node:util';
 import type { Clock } from '@flotilla/runtime';
-import type { ZodType } from 'zod';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyRange, KeyValue } from '../backend/key-value.ts';
@@ -12,7 +11,7 @@ import { type ConfigDiff, diffVersions } from './config-diff.ts';
 import { ConfigLayout } from './config-layout.ts';
 import type { ConfigCallOptions, ConfigSetOptions, ConfigWriteOptions } from './config-options.ts';
 import { ConfigRecords, safeValueBytes, type WriteNote } from './config-record.ts';
-import { type ConfigSchemaRule, ConfigSchemas, checkSchema } from './config-schema.ts';
+import { type ConfigSchema, type ConfigSchemaRule, ConfigSchemas, checkSchema } from './config-schema.ts';
 import type { ConfigValue, ConfigVersion } from './config-value.ts';
 import { BackendConfigWatch, type ConfigWatch, type ConfigWatchOptions } from './config-watch.ts';
 import { type ConfigWrite, operationsPerWrite, type WriteContext, writeConfig } from './config-write.ts';
@@ -124,7 +123,7 @@ export class ConfigCenter {
   }
 
   /** One key with values of a type; `set` checks by this schema too. */
-  typed<T>(key: string, schema: ZodType<T>): TypedConfig<T> {
+  typed<T>(key: string, schema: ConfigSchema<T>): TypedConfig<T> {
     checkText('key', key);
     checkSchema(schema);
     return new TypedConfig(this, key, schema, (signal) => {

@@ -1,12 +1,25 @@
-import type { ZodType } from 'zod';
 import { ValidationError } from '../coordination-error.ts';
+
+/** A schema of zod, as far as configuration uses it. Zod's own type would fit only the schemas of the one release that Flotilla installs. */
+export interface ConfigSchema<T = unknown> {
+  safeParse(
+    value: unknown,
+  ):
+    | { readonly success: true; readonly data: T }
+    | { readonly success: false; readonly error: { readonly issues: readonly ConfigSchemaIssue[] } };
+}
+
+interface ConfigSchemaIssue {
+  readonly path: readonly PropertyKey[];
+  readonly message: string;
+}
 
 /** A schema for the values of one key, or of all keys that begin with a prefix. */
 export type ConfigSchemaRule = (
   | { readonly key: string; readonly prefix?: undefined }
   | { readonly prefix: string; readonly key?: undefined }
 ) & {
-  readonly schema: ZodType;
+  readonly schema: ConfigSchema;
   /** Whether the schema judges the parsed JSON, as it does unless told, or the text itself. */
   readonly format?: 'json' | 'text';
 };
@@ -42,7 +55,7 @@ export class ConfigSchemas {
 }
 
 /** @throws {ValidationError} for anything but a schema of zod. */
-export function checkSchema(schema: ZodType): void {
+export function checkSchema(schema: ConfigSchema): void {
   if (typeof schema?.safeParse !== 'function') throw new ValidationError('schema: must be a schema of zod');
 }
 
@@ -54,7 +67,7 @@ export function checkSchema(schema: ZodType): void {
 export function parseConfigValue<T>(
   key: string,
   value: string,
-  rule: { readonly schema: ZodType<T>; readonly format?: 'json' | 'text' },
+  rule: { readonly schema: ConfigSchema<T>; readonly format?: 'json' | 'text' },
 ): T {
   const parsed = rule.schema.safeParse(rule.format === 'text' ? value : jsonOf(key, value));
   if (parsed.success) return parsed.data;

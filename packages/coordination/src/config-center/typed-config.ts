@@ -1,8 +1,7 @@
 import { assert } from '@flotilla/runtime';
-import type { ZodType } from 'zod';
 import { optionCheck, ValidationError } from '../coordination-error.ts';
 import type { ConfigCallOptions, ConfigSetOptions } from './config-options.ts';
-import { parseConfigValue } from './config-schema.ts';
+import { type ConfigSchema, parseConfigValue } from './config-schema.ts';
 import type { ConfigValue } from './config-value.ts';
 import { ParsingWatch, type StoredValues } from './parsing-watch.ts';
 
@@ -43,10 +42,10 @@ export interface ConfigStore {
 export class TypedConfig<T> {
   readonly key: string;
   readonly #center: ConfigStore;
-  readonly #schema: ZodType<T>;
+  readonly #schema: ConfigSchema<T>;
   readonly #follow: Follow | undefined;
 
-  constructor(center: ConfigStore, key: string, schema: ZodType<T>, follow?: Follow) {
+  constructor(center: ConfigStore, key: string, schema: ConfigSchema<T>, follow?: Follow) {
     this.#center = center;
     this.key = key;
     this.#schema = schema;

@@ -1,6 +1,8 @@
 import { createSeededRandom, SimulatedWorld } from '@flotilla/runtime';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, expectTypeOf, onTestFinished, test } from 'vitest';
 import * as z from 'zod';
+import * as mini from 'zod/mini';
+import * as z3 from 'zod/v3';
 import {
   BackendError,
   ConfigCenter,
@@ -253,4 +255,16 @@ test('a schema that is not of zod is refused where it is given', async () => {
     expect(() => center.typed('a', schema)).toThrow('schema: must be a schema of zod');
     expect(() => center.addSchema({ key: 'a', schema })).toThrow('schema: must be a schema of zod');
   }
+});
+
+test('the schemas of other releases of zod type and check a key', async () => {
+  const { run, backend, centerOn } = await build();
+  const center = centerOn(backend);
+  center.addSchema({ key: 'a', schema: mini.object({ max: mini.number() }) });
+  const typed = center.typed('a', z3.object({ max: z3.number().int() }));
+  const { value } = await run(typed.set({ max: 1 }));
+  expectTypeOf(value).toEqualTypeOf<{ max: number }>();
+  expect(value).toEqual({ max: 1 });
+  await expect(run(typed.set({ max: 1.5 }))).rejects.toThrow('configuration "a": max: ');
+  await expect(run(center.set('a', '{}'))).rejects.toThrow('configuration "a": max: ');
 });

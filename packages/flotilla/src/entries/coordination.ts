@@ -28,6 +28,7 @@ export {
   type ConfigChangeType,
   type ConfigDiff,
   type ConfigOperation,
+  type ConfigSchema,
   type ConfigSchemaRule,
   type ConfigSetOptions,
   type ConfigValue,
