@@ -99,6 +99,34 @@ test('an index of 0.8 is rebuilt while clients of both releases write and look u
   });
 });
 
+test('a cursor leads on across the releases and the rebuild, or is refused if the rows have moved', async (context) => {
+  const { newer, older, rebuild, run } = await mixedClients(context);
+  const page = (tasks: Tasks, equals: string, cursor?: string) =>
+    tasks.by('byOwner').page({ equals, limit: 2, cursor });
+  const second = (owner: string) => ({ entries: [{ key: `${owner}3` }, { key: `${owner}4` }] });
+  const outdated = { code: 'invalidArgument', message: expect.stringContaining('from before an upgrade') };
+  await run(async () => {
+    await older.createIndex('byOwner', byOwner);
+    for (const due of [1, 2, 3, 4]) {
+      await older.put(`ada${due}`, { owner: 'ada', due });
+      await older.put(`bob${due}`, { owner: 'bob', due: BigInt(due) });
+    }
+    expect(await page(newer, 'ada', (await page(older, 'ada')).cursor)).toMatchObject(second('ada'));
+    expect(await page(older, 'ada', (await page(newer, 'ada')).cursor)).toMatchObject(second('ada'));
+
+    const [ofOlder, ofNewer] = [(await page(older, 'bob')).cursor, (await page(newer, 'bob')).cursor];
+    await expect(page(newer, 'bob', ofOlder)).rejects.toMatchObject(outdated);
+    await expect(page(older, 'bob', ofNewer)).rejects.toMatchObject({ code: 'invalidArgument' });
+    expect(await page(newer, 'bob', ofNewer)).toMatchObject(second('bob'));
+    expect(await newer.indexes()).toMatchObject([{ needsRebuild: true }]);
+
+    await rebuild();
+    expect(await newer.indexes()).toEqual([expect.not.objectContaining({ needsRebuild: true })]);
+    await expect(page(newer, 'bob', ofOlder)).rejects.toMatchObject(outdated);
+    expect(await page(newer, 'bob', ofNewer)).toMatchObject(second('bob'));
+  });
+});
+
 test('the rows of 0.8 give what a new index gives, and a lookup that they can answer reads no other entries', async (context) => {
   const { clients, run } = await mixedClients(context);
   const noon = '2026-05-01T12:00Z';

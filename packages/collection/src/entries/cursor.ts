@@ -5,18 +5,29 @@ import { invalid, shown } from '../call-options.ts';
 
 const checksumBytes = 6;
 
+/** The scopes of a range's cursors. */
+export interface CursorScopes {
+  /** That of new cursors. */
+  readonly own: Uint8Array;
+  /** Others whose places are the same. */
+  readonly alike?: readonly Uint8Array[];
+  /** That of an index's rows before they moved. */
+  readonly outdated?: Uint8Array;
+}
+
 /** The cursor of a place. */
 export function cursorOf(scope: Uint8Array, place: Uint8Array): string {
   const hash = createHash('sha256').update(`${scope.length} `).update(scope).update(place);
   return Buffer.concat([hash.digest().subarray(0, checksumBytes), place]).toString('base64url');
 }
 
-/** The inverse of `cursorOf`, also for a cursor of the `former` scope. @throws {TransactionError} with code `invalidArgument`. */
-export function placeIn(scope: Uint8Array, cursor: string, maxBytes: number, former?: Uint8Array): Buffer {
+/** The inverse of `cursorOf`. @throws {TransactionError} with code `invalidArgument`. */
+export function placeIn({ alike = [], outdated, own }: CursorScopes, cursor: string, maxBytes: number): Buffer {
   const place = Buffer.from(cursor.slice(0, 2 * (checksumBytes + maxBytes)), 'base64url').subarray(checksumBytes);
   const fits = (one: Uint8Array | undefined) => one !== undefined && cursorOf(one, place) === cursor;
-  if (place.length > maxBytes || !(fits(scope) || fits(former))) throw damagedCursor(cursor);
-  return place;
+  if (place.length <= maxBytes && (fits(own) || alike.some(fits))) return place;
+  if (!fits(outdated)) throw damagedCursor(cursor);
+  throw invalid(`cursor: ${shown(cursor)} comes from before an upgrade that moved the rows of the index; begin again`);
 }
 
 /** The error for a cursor that no page of this scope has given. */

@@ -4,7 +4,7 @@ import { compareKeys, successorOf } from '@flotilla/region';
 import type { BytePair } from '@flotilla/txn-client';
 import { checkedCount, invalid, shown } from '../call-options.ts';
 import type { StoredRange } from './collection-shape.ts';
-import { cursorOf, placeIn } from './cursor.ts';
+import { type CursorScopes, cursorOf, placeIn } from './cursor.ts';
 import type { Entry } from './entry.ts';
 
 /** Which page of a range is read. */
@@ -52,6 +52,7 @@ export class Pager<Value, Key> {
   readonly #maxExamined: number;
   /** Known once the scan has asked for its `rest`, and so before its first pair. */
   #prefix: Uint8Array = new Uint8Array(0);
+  #scope = this.#prefix;
 
   /** @throws {TransactionError} with code `invalidArgument`. */
   constructor({ cursor, filter, limit = 100, maxExamined = 10_000, reverse }: PageOptions<Value, Key>) {
@@ -70,14 +71,15 @@ export class Pager<Value, Key> {
   }
 
   /**
-   * The part of a range that lies beyond the cursor. All keys of the range begin with `prefix`, which has taken the place of `former`.
+   * The part of a range that lies beyond the cursor. All keys of the range begin with `prefix`.
    *
-   * @throws {TransactionError} with code `invalidArgument` for a cursor that no page with this prefix has given.
+   * @throws {TransactionError} with code `invalidArgument` for a cursor that no page of these scopes has given.
    */
-  rest(prefix: Uint8Array, range: StoredRange, former?: Uint8Array): StoredRange {
+  rest(prefix: Uint8Array, range: StoredRange, scopes: CursorScopes = { own: prefix }): StoredRange {
     this.#prefix = prefix;
+    this.#scope = scopes.own;
     if (this.#cursor === '') return range;
-    const place = Buffer.concat([prefix, placeIn(prefix, this.#cursor, maxPlaceBytes - prefix.length, former)]);
+    const place = Buffer.concat([prefix, placeIn(scopes, this.#cursor, maxPlaceBytes - prefix.length)]);
     if (this.#isReverse) return compareKeys(place, range.end) < 0 ? { ...range, end: place } : range;
     return compareKeys(place, range.start) > 0 ? { ...range, start: place } : range;
   }
@@ -109,6 +111,6 @@ export class Pager<Value, Key> {
 
   #cursorBehind({ cursor, key, rowKey = key }: PlacedPair): string {
     if (cursor !== undefined) return cursor();
-    return cursorOf(this.#prefix, (this.#isReverse ? rowKey : successorOf(rowKey)).subarray(this.#prefix.length));
+    return cursorOf(this.#scope, (this.#isReverse ? rowKey : successorOf(rowKey)).subarray(this.#prefix.length));
   }
 }

@@ -2,9 +2,19 @@
 // that are null, and have the bigints behind the numbers. A lookup that they may get wrong works rows 4 out from the entries.
 import { compareKeys } from '@flotilla/region';
 import { type PairReader, TransactionError } from '@flotilla/txn-client';
-import { type IndexRows, indexedEntry, isComparable, type RowField, timeOfLimit } from '@flotilla/txn-format';
+import {
+  hasCurrentRows,
+  type IndexRows,
+  indexedEntry,
+  isComparable,
+  type RowField,
+  rowsPrefixOf,
+  timeOfLimit,
+  unnotedTraitsOf,
+} from '@flotilla/txn-format';
 import { shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
+import type { CursorScopes } from '../entries/cursor.ts';
 import { comparisons, partsIn, type Span, spanOfKind } from '../entries/part-bounds.ts';
 import type { IndexRange } from './index-calls.ts';
 import { holdsRow, type RowRange, wholeFieldsOf } from './index-range.ts';
@@ -76,18 +86,20 @@ function enclosedBy(low: readonly unknown[] = [], high: readonly unknown[] = [])
 }
 
 /**
- * The rows 4 of a range, in ascending order.
+ * The range with its rows 4.
  *
  * @throws {TransactionError} with code `unavailable` if they are too many.
  */
-export async function derivedRows(
+export async function withDerivedRows(
   reader: PairReader,
   shape: Shape,
   rows: IndexRows,
   range: RowRange,
-): Promise<FoundRow[]> {
+): Promise<RowRange> {
   const found: FoundRow[] = [];
+  let hasMovedRows = false;
   for await (const page of rowsOfEntries(reader, shape, rows, range)) {
+    hasMovedRows ||= unnotedTraitsOf(rows, page)?.hasMovedRows === true;
     for (const { key, value } of page) found.push({ key, value });
     if (found.length <= maxDerivedRows) continue;
     const index = `index ${shown(rows.index.name)} of collection ${shown(rows.collection)}`;
@@ -95,7 +107,22 @@ export async function derivedRows(
     throw new TransactionError('unavailable', text);
   }
   // Two entries may share a row of a unique index. The sort is stable, so they stay in the order of their keys.
-  return found.sort((left, right) => compareKeys(left.key, right.key));
+  return { ...range, derived: found.sort((left, right) => compareKeys(left.key, right.key)), hasMovedRows };
+}
+
+/**
+ * A cursor is a place among rows, so it serves both kinds of rows only if none has moved. Derived rows that have moved give cursors of a
+ * scope of their own, which release 0.8 refuses and the rebuilt index takes.
+ */
+export function cursorScopesOf(
+  { collection, index, prefix }: IndexRows,
+  range: Pick<RowRange, 'hasMovedRows'> = {},
+): CursorScopes {
+  if (hasCurrentRows(index) && index.replaces === undefined) return { own: prefix };
+  const former = rowsPrefixOf(collection, index.replaces ?? index.id);
+  const derived = Buffer.concat([former, Uint8Array.of(4)]);
+  if (index.hasMovedRows === true) return { own: prefix, alike: [derived], outdated: former };
+  return range.hasMovedRows === true ? { own: derived, outdated: former } : { own: prefix, alike: [former, derived] };
 }
 
 /** The rows 4 of a range, for a page of entries at a time. */

@@ -35,6 +35,8 @@ import { type TimeSelection, timeSelectionOf } from './time-pieces.ts';
 export interface RowRange extends StoredRange, Partial<TimeSelection> {
   /** The rows in ascending order, where they were worked out from the entries and are not stored. */
   readonly derived?: readonly Pick<Row, 'key' | 'value'>[] | undefined;
+  /** Whether one of the derived rows is stored at another key, or not at all. */
+  readonly hasMovedRows?: boolean;
   /** Takes each page of rows, where only they can tell whether a bound does what it seems to. */
   readonly inspect?: ((rows: readonly { readonly key: Uint8Array }[]) => void) | undefined;
 }

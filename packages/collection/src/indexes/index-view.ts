@@ -4,7 +4,7 @@ import { indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
 import { inMilliseconds, isPlainObject } from '@flotilla/runtime';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
-import { decodeCatalog, IndexRows, isRebuild, type RowField, RowSelection, rowsPrefixOf } from '@flotilla/txn-format';
+import { decodeCatalog, IndexRows, isRebuild, type RowField, RowSelection } from '@flotilla/txn-format';
 import { checkOptions, checkRange, invalid, type ReadOptions, shown, throwIfCancelled } from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
@@ -18,7 +18,7 @@ import { Aggregation, aggregateOptions } from '../rows/aggregation.ts';
 import { isListing, Listing, listingOptions } from '../rows/listing.ts';
 import { aggregateKeys } from '../rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from '../rows/where.ts';
-import { derivedRows, isAnsweredByRows, isAnsweredIn } from './former-rows.ts';
+import { cursorScopesOf, isAnsweredByRows, isAnsweredIn, withDerivedRows } from './former-rows.ts';
 import type { EntryDecoder, FoundEntry } from './found-entry.ts';
 import type { IndexLookups, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
@@ -137,13 +137,6 @@ function scanForEntries(
   const pairs = Number.isFinite(limit) ? Math.min(limit, maxPageRows) : firstPageRows;
   const withEntries = selector === undefined || undefined;
   return { range: { start: range.start, end: range.end, isReverse: range.isReverse, withEntries }, pairs };
-}
-
-/** The prefix of the index that a rebuild has replaced, if its rows have kept their places, so that its cursors still lead on. */
-function formerPrefixOf({ collection, index }: IndexRows): Uint8Array | undefined {
-  return index.replaces === undefined || index.hasMovedRows === true
-    ? undefined
-    : rowsPrefixOf(collection, index.replaces);
 }
 
 /** Stands in for a snapshot that has not begun. Hardly any bound needs one. */
@@ -316,7 +309,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     yield* listing.pairs({
       reader,
       prefix: rows.prefix,
-      formerPrefix: formerPrefixOf(rows),
+      cursorScopes: cursorScopesOf(rows, range),
       range,
       addTo: (totals) => this.#addRange({ ...opened, range: { ...range, isReverse: false } }, selector, totals),
       async *pairs(rest, limit) {
@@ -358,7 +351,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
       pagedOptions,
       options,
       (all, _limit, known) =>
-        scanForEntries(pager.rest(known.prefix, all, formerPrefixOf(known)), pager.scanLimit, selector),
+        scanForEntries(pager.rest(known.prefix, all, cursorScopesOf(known)), pager.scanLimit, selector),
     );
     const runs = this.#entryRuns(
       reader,
@@ -367,7 +360,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
       fields,
       pager.scanLimit,
       selector,
-      pager.rest(rows.prefix, range, formerPrefixOf(rows)),
+      pager.rest(rows.prefix, range, cursorScopesOf(rows, range)),
     );
     for await (const run of runs) for (const pair of run) yield pair;
   }
@@ -487,8 +480,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     ) {
       const rows = new IndexRows(stored.collection, stored.index, true);
       const range = await rowRange(reader, rows, shape, bounds, isReverse, prefixField);
-      const derived = await derivedRows(reader, shape as CollectionShape<unknown, unknown>, rows, range);
-      return { rows, range: { ...range, derived } };
+      return { rows, range: await withDerivedRows(reader, shape as CollectionShape<unknown, unknown>, rows, range) };
     }
     return { rows: stored, range: await rowRange(reader, stored, shape, bounds, isReverse, prefixField) };
   }

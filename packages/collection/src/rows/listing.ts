@@ -7,6 +7,7 @@ import type { BytePair, PairReader } from '@flotilla/txn-client';
 import { type Condition, countOnly, rowWorkLimits, type SortedRow, type SortField } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
+import type { CursorScopes } from '../entries/cursor.ts';
 import type { Entry } from '../entries/entry.ts';
 import type { Page, PageOptions, Pager, PlacedPair } from '../entries/pager.ts';
 import { Accumulation } from './accumulation.ts';
@@ -21,8 +22,8 @@ export interface ListSource {
   readonly reader: PairReader;
   /** All keys of the range begin with this. */
   readonly prefix: Uint8Array;
-  /** The prefix before a rebuild of the index, whose cursors still lead on. */
-  readonly formerPrefix?: Uint8Array | undefined;
+  /** Unless given, the only scope is the prefix. */
+  readonly cursorScopes?: CursorScopes;
   readonly range: StoredRange;
   /** Adds all entries of the range. */
   addTo(accumulation: Accumulation): Promise<void>;
@@ -98,7 +99,7 @@ export class Listing<Value, Key> {
   }
 
   async *#inRangeOrder(source: ListSource): AsyncGenerator<PlacedPair> {
-    const rest = this.#pager.rest(source.prefix, source.range, source.formerPrefix);
+    const rest = this.#pager.rest(source.prefix, source.range, source.cursorScopes);
     const counted = new Accumulation(this.#shape, countOnly, this.#where);
     const [beyond] = await Promise.all([
       this.#offset === 0 ? rest : behindOffset(source, rest, this.#offset),

@@ -34,7 +34,7 @@ export class SortCursor {
   /** `undefined` for the empty cursor. @throws {TransactionError} with code `invalidArgument` for one that `behind` has not given. */
   placeOf(cursor: string): SortedRow | undefined {
     if (cursor === '') return undefined;
-    const place = placeIn(this.#scope, cursor, Number.POSITIVE_INFINITY);
+    const place = placeIn({ own: this.#scope }, cursor, Number.POSITIVE_INFINITY);
     try {
       const { fields, key } = sortedRowRule(JSON.parse(place.toString()));
       if (fields.length === this.#fields) return { fields, key: this.#keyStart + key };
