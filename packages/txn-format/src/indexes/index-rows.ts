@@ -346,7 +346,7 @@ export class IndexRows {
 }
 
 function lacksOrder(found: unknown, isUnique: boolean): boolean {
-  if (found === undefined || found === null || found === unordered || isComparable(found)) return false;
+  if (isComparable(found) || found === unordered || found === null || found === undefined) return false;
   return isUnique || (typeof found === 'object' && keptTemporalNameOf(found) === 'Duration');
 }
 
