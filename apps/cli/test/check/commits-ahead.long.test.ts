@@ -40,9 +40,10 @@ test.each(['current', 'stale'])(
       await rm(join(directory, 'scheduler'), { recursive: true });
       await cp(join(root, 'earlier'), join(directory, 'scheduler'), { recursive: true });
     }
+    // A get takes the newest version at any timestamp, and a scan reads a snapshot.
     const bench = new CommandBench();
     bench.hasRealTime = true;
-    expect(await bench.run('get', '1042', '--in', 'orders', '--data-dir', directory), bench.terminal.errors).toBe(0);
+    expect(await bench.run('scan', '--in', 'orders', '--data-dir', directory), bench.terminal.errors).toBe(0);
     expect(bench.terminal.output).toContain('shipped');
   },
 );
