@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, SimulatedWorld, silentLogger, type Timers } from '@flotilla/runtime';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { asOtherUser, needOtherUser, nobody } from '../../test-harness/test/other-user.ts';
 import { openListeningPort } from '../src/port/listening-port.ts';
@@ -72,10 +72,11 @@ describe.skipIf(process.platform !== 'linux')('the owner of a connection', () =>
 });
 
 describe('a port without certificates', () => {
-  async function openPort(insecure?: boolean): Promise<string> {
+  async function openPort(insecure?: boolean, timers?: Timers): Promise<string> {
+    const system = createSystemRuntime({ logger: silentLogger });
     const port = await openListeningPort({
       address: { host: '127.0.0.1', port: 0 },
-      runtime: { ...createSystemRuntime({ logger: silentLogger }), insecure },
+      runtime: { ...system, timers: timers ?? system.timers, insecure },
       protocols: [{ name: 'test', opening: Buffer.from('ask'), serve: (socket) => socket.resume().end('the data') }],
     });
     onTestFinished(() => port.close());
@@ -87,6 +88,13 @@ describe('a port without certificates', () => {
     socket.write(Buffer.concat([opening, Buffer.from('ask')]));
     return text(socket);
   }
+
+  test('closes a connection that has ended within its opening while its user was looked up', async () => {
+    // The time of these timers stands still, so the port's limit for silent connections never comes.
+    const address = await openPort(false, new SimulatedWorld(1).createRuntime('port').timers);
+    const sockets = Array.from({ length: 20 }, () => connect(Number(address.split(':')[1]), '127.0.0.1').end('as'));
+    expect((await Promise.all(sockets.map((socket) => text(socket)))).join('')).toBe('');
+  });
 
   test('refuses another user, also through a relay, unless it is insecure', async (context) => {
     needOtherUser(context);

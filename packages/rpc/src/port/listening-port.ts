@@ -229,7 +229,11 @@ class Reception {
       if (chunk === null) return;
       header = header.length === 0 ? chunk : Buffer.concat([header, chunk]);
       const protocol = recognise(header, served.protocols);
-      if (protocol === undefined) return;
+      if (protocol === undefined) {
+        // If the caller has ended behind these bytes, only a further read finds that end.
+        socket.read(0);
+        return;
+      }
       leave();
       if (protocol !== 'none' && protocol.isForFirstHop === true && this.#relayed.has(endsOf(socket))) {
         socket.on('error', ignore).destroy();
