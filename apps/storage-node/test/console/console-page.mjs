@@ -1,6 +1,10 @@
 // A page of the console in a real browser, and what it did that it should not.
-import axe from 'axe-core';
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 
+const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+/** Runs all rules. To describe the elements that pass, and to send them here, would take longer than the rules do. */
+const findViolations = "axe.run({ resultTypes: ['violations'] }).then(({ violations }) => violations)";
 const phone = { viewport: { width: 375, height: 740 }, isMobile: true };
 /** What has to say what it is; a screen reader would call it by its role alone. */
 const unnamed =
@@ -31,10 +35,10 @@ export async function openConsolePage(browser, url, path, timeoutMs, options = {
       const tree = await page.locator('body').ariaSnapshot();
       complaints.push(...tree.split('\n').filter((line) => unnamed.test(line)));
       if (!/- main:/.test(tree) || !/- heading "[^"]+" \[level=1\]/.test(tree)) complaints.push(tree);
+      await page.evaluate(`${axeSource}; undefined`);
       for (const colorScheme of ['light', 'dark']) {
         await page.emulateMedia({ colorScheme });
-        const { violations } = await page.evaluate(`${axe.source}; axe.run()`);
-        for (const { help, nodes } of violations) {
+        for (const { help, nodes } of await page.evaluate(findViolations)) {
           complaints.push(`${colorScheme}: ${help}: ${nodes.map(({ html }) => html.slice(0, 200)).join(' ')}`);
         }
       }
