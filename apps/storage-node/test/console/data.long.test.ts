@@ -301,11 +301,12 @@ describe.skipIf(hasNoBrowser)('the Data page in a real browser', { timeout: limi
     const { children, urls } = fixture.cluster;
     const seats = fixture.sample.db.collection('seats');
     await seats.put('a', { row: 1 });
-    const glances = await Promise.all(urls.map((url) => json<Glance>(`${url}/api/glance`)));
-    const storeIds = glances.map(({ stores }) => stores.find(({ isHere }) => isHere)?.id);
-    const { regionId } = await json<{ regionId: number }>(`${urls[0]}/api/data/region?in=seats&key=${btoa('a')}`);
     let leader = -1;
     await until(async () => {
+      // On a busy machine, any of these answers may lack what the scheduler knows.
+      const glances = await Promise.all(urls.map((url) => json<Glance>(`${url}/api/glance`)));
+      const storeIds = glances.map(({ stores }) => stores.find(({ isHere }) => isHere)?.id);
+      const { regionId } = await json<{ regionId: number }>(`${urls[0]}/api/data/region?in=seats&key=${btoa('a')}`);
       const { rows } = await json<{ rows: { id: number; replicas: Record<string, string> }[] }>(
         `${urls[0]}/api/regions`,
       );
