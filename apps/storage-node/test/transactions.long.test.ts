@@ -96,8 +96,10 @@ test('old versions are forgotten, snapshots of then say so, and a live transacti
   const live = await client.begin();
   const beganMs = Date.now();
   expect(await live.get('other')).toBeUndefined();
-  const read = async (agoMs: number) =>
-    (await client.snapshot({ agoMs })).get('key').catch((error: { readonly code: string }) => error.code);
+  const read = async (agoMs: number) => {
+    await using snapshot = await client.snapshot({ agoMs });
+    return await snapshot.get('key').catch((error: { readonly code: string }) => error.code);
+  };
   await until(async () => (await read(Date.now() - beganMs + 1_000)) === 'snapshotExpired');
   // Old versions are collected when the transaction is older than the shortest lifetime that a node takes.
   await until(() => Date.now() - beganMs > 10_000);

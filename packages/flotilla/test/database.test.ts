@@ -128,10 +128,11 @@ test('a program that runs for a moment collects the versions that are overdue', 
     await first.close();
     vi.setSystemTime(Date.now() + 3_600_000);
     await using second = await open(directory);
-    const past = await second.snapshot({ agoMs: 1_800_000 });
-    await expect
-      .poll(() => past.get('a').catch(({ code }: TransactionError) => code), { timeout: 60_000 })
-      .toBe('snapshotExpired');
+    const readPast = async () => {
+      await using past = await second.snapshot({ agoMs: 1_800_000 });
+      return await past.get('a').catch(({ code }: TransactionError) => code);
+    };
+    await expect.poll(readPast, { timeout: 60_000 }).toBe('snapshotExpired');
     expect(await second.transaction((tx) => tx.get('a'))).toBe('old');
   } finally {
     vi.useRealTimers();
