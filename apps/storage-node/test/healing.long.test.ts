@@ -35,8 +35,14 @@ test("the first node renews a damaged store and a damaged member, and keeps the 
   expect((await admin.listStores()).find(({ store }) => store?.id === storeId)?.store?.state).toBe(
     metapb.StoreState.Tombstone,
   );
-  const { health } = JSON.parse(await cluster.page(1, '/api/glance')) as Glance;
-  expect(health.findings.map(({ what }) => what)).toEqual(
+  // A look at which the scheduler answers too late has no other finding than that.
+  let findings: string[] = [];
+  await until(async () => {
+    const { health } = JSON.parse(await cluster.page(1, '/api/glance')) as Glance;
+    findings = health.findings.map(({ what }) => what);
+    return !findings.some((what) => /^The scheduler at .* does not answer/.test(what));
+  });
+  expect(findings).toEqual(
     expect.arrayContaining([
       `Store ${node.storeId} has replaced store ${storeId}, whose data were damaged`,
       `The node of store ${node.storeId} has replaced its damaged member of the scheduler`,
