@@ -16,8 +16,10 @@ import { openConsolePage } from './console-page.mjs';
 // @ts-expect-error A module without types, as scripts use it, too.
 import { connectSample, startSampleCluster } from './sample-cluster.mjs';
 
-/** The longest that a page waits for anything. */
+/** The longest that a test or a hook takes. */
 export const limitMs = 120_000;
+/** The longest that a page waits for anything. It ends before the test does, so that the failure names the step that hangs. */
+const stepLimitMs = 90_000;
 
 /** Whether this machine lacks Chromium, so that the tests are skipped. */
 export const hasNoBrowser: boolean = browserPath === undefined;
@@ -73,7 +75,7 @@ export function useBrowser(): BrowserFixture {
       return browser;
     },
     async openAt(url, path, options) {
-      const { page, complaints } = await openConsolePage(browser, url, path, limitMs, options);
+      const { page, complaints } = await openConsolePage(browser, url, path, stepLimitMs, options);
       onTestFinished(async () => {
         const found = await complaints();
         await page.close();

@@ -214,6 +214,7 @@ describe.skipIf(hasNoBrowser)('the console in a real browser', () => {
       await page.getByRole('button', { name: 'Delete …' }).click();
       expect(await page.locator('main img').count()).toBe(0);
       await page.getByRole('button', { name: 'Delete it' }).click();
+      await page.getByText('The key was deleted.').waitFor();
       await page.getByText('There are no such keys.').waitFor();
       await withoutThirdNode(async () => {
         await page.getByRole('searchbox').fill('cart/');
@@ -255,6 +256,8 @@ describe.skipIf(hasNoBrowser)('the console in a real browser', () => {
         await page.getByRole('textbox', { name: 'Value' }).fill(value);
         await page.getByRole('button', { name: 'Save …' }).click();
         await page.getByRole('button', { name: 'Write it' }).click();
+        // The row can come before the dialog closes, and `fill` types nothing into a field behind a dialog.
+        await page.getByRole('dialog').waitFor({ state: 'detached' });
         await page.getByRole('cell', { name: value }).waitFor();
       };
       await page.getByRole('searchbox').fill('1042');
