@@ -52,6 +52,7 @@ function accountName(): string {
 
 /**
  * Random numbers from a seed of the system, which is drawn at the first use: a short command needs none, and need not load `node:crypto`.
+ * Fractions only spread pauses and choices, as in any call that is retried, so they need no seed.
  */
 function systemRandom(): Random {
   let seeded: Random | undefined;
@@ -61,7 +62,7 @@ function systemRandom(): Random {
   };
   return {
     integer: (minimum, end) => random().integer(minimum, end),
-    fraction: () => random().fraction(),
+    fraction: () => Math.random(),
     fork: (label) => random().fork(label),
   };
 }

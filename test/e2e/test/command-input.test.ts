@@ -107,10 +107,13 @@ test.skipIf(process.platform === 'win32')(
 test('short commands load neither gRPC nor what encrypts, which would take most of their time', async () => {
   const probe = "process.on('exit', () => process.stderr.write('\\n' + process.moduleLoadList.join('\\n') + '\\n'));";
   await writeFile(join(directory, 'modules.cjs'), probe);
-  for (const line of ['--help', 'put swift 1', 'get swift', 'scan', 'delete swift', 'status', 'config list']) {
+  // Any command may have to retry a call, as this one does.
+  const retrying = 'get swift --scheduler 127.0.0.1:1 --timeout-ms 1000';
+  const lines = ['--help', 'put swift 1', 'get swift', 'scan', 'delete swift', 'status', 'config list', retrying];
+  for (const line of lines) {
     const { code, errors } = await shell(`${process.execPath} --require $D/modules.cjs ${programs.flotilla} ${line}`);
     const loaded = errors.split('\n').filter((name) => /^NativeModule (http2|crypto|tls|net)$/.test(name));
-    expect([line, code, loaded]).toEqual([line, 0, ['NativeModule net']]);
+    expect([line, code, loaded]).toEqual([line, line === retrying ? 69 : 0, ['NativeModule net']]);
   }
 });
 
