@@ -202,6 +202,18 @@ test('a write passes a burst of earlier writes, but none to its own key', async 
   expect(sameKeyMs).toBeGreaterThan(2_000);
 });
 
+test.each([
+  ['serves', 0],
+  ['is stuck at first', 1_000],
+])('a write passes the writes to one key that its own turn has made, while their region %s', async (_, stuckMs) => {
+  const { all, ask, askBusy, run } = admissionOf(4);
+  const hot = times(2_000, (at) => run(() => (at < 4 ? ask(stuckMs + 1) : askBusy(1)), undefined, writeTo(0)));
+  const otherKey: CallKind = { line: 'writes', key: () => Uint8Array.of(0, 1) };
+  const [endMs, ...hotMs] = await all([run(() => ask(10), undefined, otherKey), ...hot]);
+  expect(endMs).toBeLessThan(stuckMs + 100);
+  expect(hotMs).toEqual(hotMs.toSorted((a, b) => Number(a) - Number(b)));
+});
+
 test('a write does not wait for the writes to a hot key that its region serves slowly', async () => {
   const { all, ask, askBusy, run, sleep } = admissionOf(64, 60_000);
   const hot = times(500, () => run(() => askBusy(50), undefined, writeTo(0)));

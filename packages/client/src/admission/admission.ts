@@ -338,7 +338,9 @@ export class Admission {
 
   /** The writes of which one may begin next. More writes to a region that serves none would only end with unknown outcomes. */
   #nextWrites(): (WaitingCall | undefined)[] {
-    const firsts = this.#lines.writes.lines.map((line) => this.#firstFree(line));
+    // The later lines come first, so that their writes do not stand behind a burst when a region is stuck.
+    const latestFirst = this.#lines.writes.lines.toReversed();
+    const firsts = latestFirst.map((line) => this.#firstFree(line)).reverse();
     for (const [destination, line] of this.#behindStuck) {
       if (this.#isStuck(destination)) continue;
       const first = this.#firstFree(line);

@@ -5,7 +5,8 @@ const mostLines = 8;
 
 /**
  * The lines of one kind of call. A burst keeps its line to itself, and the calls of later turns begin another. So a call need not wait
- * until thousands before it have met their lock, which takes seconds of the processor.
+ * until thousands before it have met their lock, which takes seconds of the processor. A burst of writes to one key keeps
+ * its line to itself within a turn too.
  *
  * Invariant: the writes to one key stand in no more than one of these lines.
  */
@@ -40,6 +41,8 @@ export class BurstLines<Item> {
     if (known.line.size === 0) known.line = last;
     known.writes += 1;
     this.#ofKey.set(key, known);
+    if (known.line === last && known.writes > this.#burstSize && this.lines.length < mostLines)
+      this.lines.push(new Line());
     return known.line;
   }
 
