@@ -35,7 +35,7 @@ export async function reachTarget(target: OverloadTarget): Promise<Put> {
   return (key, value) => entries.put(key, value).then(done, failed);
 }
 
-/** A bare gRPC client without retries, which takes less of the machine than grpc-js does. */
+/** A bare gRPC client without retries. */
 async function reachEtcd(address: string): Promise<Put> {
   const runtime = createSystemRuntime({ logger: silentLogger });
   const client = await openGrpc({
