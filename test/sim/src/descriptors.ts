@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { crash, isDamageError } from './crashes.ts';
+import { crash, isDamageError, start } from './crashes.ts';
 import { type Fault, randomNode } from './fault-context.ts';
 import { pass } from './faulty-cluster.ts';
 import { ViolationError } from './violation-error.ts';
@@ -25,6 +25,7 @@ export const descriptors: Fault = async (context, random) => {
   if (fatal !== undefined && isDamageError(fatal) && !context.losses.isDamaged(node)) {
     throw new ViolationError(`${node.name} takes a lack of descriptors for damage: ${fatal.message}`);
   }
-  if (fatal !== undefined) await crash(context, node, random);
+  // A fault that has ended the process meanwhile has left the start to this one.
+  await (fatal === undefined ? start(context, node) : crash(context, node, random));
   excused.delete(node);
 };

@@ -100,10 +100,13 @@ export class EventTrace {
   }
 }
 
-function describeMessage({ extra, message, regionId, toPeer }: raft_serverpb.RaftMessage, from: number): string {
+function describeMessage(
+  { extra, isTombstone, message, regionId, toPeer }: raft_serverpb.RaftMessage,
+  from: number,
+): string {
   const route = `store ${from} → ${toPeer?.storeId} region ${regionId}`;
   if (extra?.hash !== undefined) return `${route}: about the hash at index ${extra.hash.index}`;
-  if (message === undefined) return `${route}: tombstone`;
+  if (message === undefined) return `${route}: ${isTombstone ? 'tombstone' : 'no message of raft'}`;
   const { msgType, term, index, commit, entries, reject } = message;
   const kind = messageNames.get(msgType) ?? msgType;
   const parts = [`term ${term}`, `index ${index}`, `commit ${commit}`];

@@ -19,10 +19,11 @@ export const stops: Fault = async (context, random) => {
   const share = random.fraction() < 0.3 ? random.fraction() * 0.02 : 1;
   trace.note(`${node.name} hands over`);
   await handOverAndClose(cluster, node, { timeoutMs: share * shutdownMs * plan.timeScale, pace: plan.timeScale });
-  // Another fault has taken it in hand meanwhile, and starts it.
-  if (run.isOver || excused.has(node)) return;
+  if (run.isOver) return;
   trace.note(`${node.name} has stopped`);
   cluster.crash(node, { keepsPageCache: true });
+  // Another fault has taken it in hand meanwhile, and starts it.
+  if (excused.has(node)) return;
   await pass(context, 1 + random.fraction() ** 2 * 8_000);
   await start(context, node);
 };
