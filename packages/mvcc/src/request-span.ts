@@ -25,12 +25,13 @@ export function spanOfRequest(keys: readonly Uint8Array[], drawn: Uint8Array): K
  */
 export function notePrewrite(meter: RequestMeter | undefined, request: kvrpcpb.PrewriteRequest): void {
   const { extent, mutations, primaryLock, reads, secondaries, tryOnePc } = request;
+  const [first] = mutations;
+  if (first === undefined) return;
   const isWhole = tryOnePc || reads !== undefined;
   const hasReads = reads !== undefined && reads.keys.length + reads.ranges.length > 0;
   meter?.noteCommit?.(isWhole ? 'transaction' : 'part', Math.max(mutations.length, hasReads ? 2 : 0), () => {
-    const [first, ...others] = mutations.map(({ key }) => key);
     const read = reads === undefined ? [] : [...reads.keys, ...reads.ranges.map(({ startKey }) => startKey)];
-    return spanOfKeys(first as Uint8Array, [...others, ...read]);
+    return spanOfKeys(first.key, [...mutations.map(({ key }) => key), ...read]);
   });
   if (isWhole) return;
   const keyCount = extent === undefined ? 1 + secondaries.length : Math.max(2, extent.writes);
