@@ -148,6 +148,13 @@ test.each([
   ]);
 });
 
+test('a write fails of overload if the writes before it are slow enough to look stuck, and are served in turn', async () => {
+  const { all, ask, run } = admissionOf(2, 4_000);
+  const ends = await all(times(10, () => run(() => ask(1_800), undefined, writeTo(0))));
+  expect(ends.slice(0, 4)).toEqual([1_800, 1_800, 3_600, 3_600]);
+  expect(ends.slice(5)).toEqual(times(5, () => expect.stringMatching(/overloaded/)));
+});
+
 test('a burst of one kind hardly delays a call of another, and is not starved by those', async () => {
   const { all, askBusy, run } = admissionOf(2);
   const burst = times(200, () => run(() => askBusy(1)));

@@ -160,7 +160,12 @@ export class Admission {
       const leave = (): void => lines.leave(name);
       turn.then(leave, leave);
     }
-    return during('admission', turn).then(() => this.#perform(admitted, kind, work));
+    return during('admission', turn).then(async () => {
+      const result = await this.#perform(admitted, kind, work);
+      // The writes were not stuck, but come faster than they are served. A store tells of no crowd at a hot key.
+      if (admitted.wasStuckAt !== undefined) this.noteCrowd(admitted.wasStuckAt);
+      return result;
+    });
   }
 
   /** Takes in a request that was sent at `sentMs`, by the monotonic clock, and has just been answered. */
@@ -301,6 +306,7 @@ export class Admission {
       left -= admitted.weight;
       this.#noteBegun(admitted.weight, nowMs);
       admitted.waitedMs = nowMs - waiter.arrivedAtMs;
+      admitted.wasStuckAt = waiter.stuckAt;
       this.#waitedMs += admitted.waitedMs;
       this.#queue.take(waiter, nowMs);
       waiter.resolve();

@@ -1,3 +1,5 @@
+import type { Destination } from './workload.ts';
+
 /** A call that has passed admission. */
 export class AdmittedCall {
   readonly weight: number;
@@ -5,6 +7,8 @@ export class AdmittedCall {
   sinceMs: number | undefined;
   /** How long the call has waited. */
   waitedMs = 0;
+  /** The destination behind whose stuck requests the call has waited. */
+  wasStuckAt: Destination | undefined;
   /** May be set by the call's work, to choose the error of a failure. */
   explainer: { explainFailure(error: unknown, waitedMs: number): unknown } | undefined;
 

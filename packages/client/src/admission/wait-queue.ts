@@ -45,8 +45,8 @@ export type WaitEnd = 'outage' | 'hopeless' | 'shed' | 'maxWait';
 export interface Waiter<Call> extends Arrival<Call> {
   line: Line<Waiter<Call>> | undefined;
   link: Link<Waiter<Call>> | undefined;
-  /** The region that serves nothing, if it waits for one. That is no overload, unless the region's store tells of a crowd meanwhile. */
-  stuckAt: Pick<Destination, 'crowdedAtMs'> | undefined;
+  /** The region that serves nothing, if it waits for one. That is no overload, unless a crowd shows there meanwhile. */
+  stuckAt: Destination | undefined;
   deadline: QueuedDeadline<Waiter<Call>> | undefined;
   /** Why it is refused when `deadline` has come. */
   end: WaitEnd;

@@ -25,7 +25,7 @@ export class Destination {
   patientUntilTick = 0;
   /** The tick at which a request was last served. */
   servedAtTick = Number.NEGATIVE_INFINITY;
-  /** The monotonic time at which its store last told of a wait for admission, or refused a request for overload. */
+  /** The monotonic time at which its store last told of a wait for admission, refused a request for overload, or served a write that had waited behind stuck ones. */
   crowdedAtMs = Number.NEGATIVE_INFINITY;
   readonly retries = new RetryTurns();
 
