@@ -21,6 +21,7 @@ import { ViolationError } from '../violation-error.ts';
 import { AbandonedTransfers } from './abandoned-transfers.ts';
 import { largeKey, largeValueBytes, type Sighting } from './arbitrary-requests.ts';
 import { HostileUser } from './hostile-user.ts';
+import { usersName } from './index-workload.ts';
 import { IndexedNeighbour } from './indexed-neighbour.ts';
 import { QueueNeighbour } from './queue-neighbour.ts';
 import { readStoredRecords, type StoredRecords } from './stored-records.ts';
@@ -156,19 +157,20 @@ class Neighbours implements SimulationExtension {
   async #checkCollection(cluster: TestCluster): Promise<void> {
     await this.#demand(cluster, 'garbage collection', this.#root.collect(0));
     this.#schedulerRuntime.clock.jumpWall(maxHeldMs + 10_000);
-    await this.#awaitSchemaChange(cluster);
+    // A node's steps of an honest change take locks too, which a collection would rightly leave.
+    for (const name of [this.#collection, usersName]) await this.#awaitSchemaChange(cluster, name);
     await this.#collectAll(cluster);
     // The regions are clean now. The next pass leaves them out, except the one that is written.
     for (const value of [1, 2]) await this.#demand(cluster, 'put', this.#root.collection('last').put('key', value));
     await this.#collectAll(cluster);
   }
 
-  /** Whatever the user has stored, a node's work on it comes to an end once the user's locks are gone. */
-  async #awaitSchemaChange(cluster: TestCluster): Promise<void> {
+  /** Whatever the user has stored, a node's work on it comes to an end once the user's locks are gone, and the node's hold with them. */
+  async #awaitSchemaChange(cluster: TestCluster, collection: string): Promise<void> {
     const client = new ProtocolClient(cluster, 'observer');
-    const key = indexJobKey(this.#collection);
+    const key = indexJobKey(collection);
     const get = { key, version: maxTimestamp };
-    const endMs = cluster.world.nowMs + limitMs;
+    const endMs = cluster.world.nowMs + liveHoldMs;
     for (let looks = 0; cluster.world.nowMs < endMs; looks += 1) {
       const outcome = await cluster.run(client.send(clusterKeyOf(key), tinykvpb.TinyKv.kvGet, get));
       if (outcome.type === 'answered' && outcome.response.notFound) return;
@@ -176,7 +178,7 @@ class Neighbours implements SimulationExtension {
       if (looks % 10 === 0) await this.#demand(cluster, 'garbage collection', this.#root.collect(0));
       else await cluster.sleep(500);
     }
-    throw new ViolationError("schema change: the nodes do not come to an end with the hostile user's records");
+    throw new ViolationError(`schema change: the nodes do not come to an end with the records of ${collection}`);
   }
 
   async #collectAll(cluster: TestCluster): Promise<void> {
