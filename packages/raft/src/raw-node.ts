@@ -5,7 +5,7 @@ import type { ConfState, HardState, Message } from './message.ts';
 import { draftMessage } from './message-draft.ts';
 import { isLocalType, isResponseType, isStorageThread } from './message-kind.ts';
 import { isTermPlausible, isWellFormed } from './message-shape.ts';
-import { hasUnappliedConfChange } from './node/election.ts';
+import { hasUnappliedConfChange, startElection } from './node/election.ts';
 import { heartbeat } from './node/leader.ts';
 import { applyConfChange } from './node/membership-change.ts';
 import { type RaftDeps, RaftState, type Role } from './node/raft-state.ts';
@@ -303,6 +303,17 @@ export class RawNode {
    */
   get mayUseLease(): boolean {
     return mayUseLease(this.#raft);
+  }
+
+  /**
+   * A leader that has told a member to campaign, and has then given that transfer up, has no lease for the rest of its term. Such a leader
+   * campaigns for the next term, as its heir would have. Any other node does nothing.
+   */
+  regainLease(): void {
+    const raft = this.#raft;
+    if (raft.role !== 'leader' || !raft.leaseForfeited || raft.transferee !== 0) return;
+    becomeFollower(raft, raft.term, 0);
+    startElection(raft, 'transfer');
   }
 
   /** Says that messages to `id` are being lost: appends to it go one at a time until it answers. */

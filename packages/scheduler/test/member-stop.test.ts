@@ -5,10 +5,11 @@ import { answer } from './fixtures.ts';
 import { openThreeMembers } from './simulated-members.ts';
 
 /** Three members, of which one has just learned that the first has promoted the two others. Deliveries may overtake each other, as streams do. */
-async function startGrowing(seed: number, maxSyncMs: number) {
+async function startGrowing(seed: number, maxSyncMs: number, lostType?: string) {
   const world = new SimulatedWorld(seed);
   const { random, timers } = world.createRuntime('world');
   const { disks, members } = await openThreeMembers(world, {
+    lostType,
     travel: () => timers.sleep(random.integer(1, 11)),
     afterEach: (first) => answer(world, first.whenLeading()),
   });
@@ -40,4 +41,16 @@ test('a member stops although a change of the members cannot end', async () => {
   const beganMs = world.nowMs;
   await answer(world, members[0]!.close());
   expect(world.nowMs - beganMs).toBeLessThan(5_000);
+});
+
+test('the scheduler gives out timestamps and ids again after a hand-over whose heir never campaigned', async () => {
+  const { members, world } = await startGrowing(1, 5, 'MsgTimeoutNow');
+  const [first] = members;
+  await world.advance(1_000);
+  const before = await answer(world, first!.core!.timestamps.allocate());
+  await answer(world, first!.handOver());
+  await world.advance(300);
+  const after = await answer(world, first!.core!.timestamps.allocate());
+  expect(after.physical).toBeGreaterThan(before.physical);
+  expect(await answer(world, first!.core!.ids.allocate())).toBeGreaterThan(0);
 });

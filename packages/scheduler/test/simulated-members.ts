@@ -8,6 +8,8 @@ interface MembersPlan {
   readonly travel: () => Promise<void>;
   /** Runs after each member is opened. The first member has to lead by its end. */
   readonly afterEach: (first: SchedulerMember) => Promise<unknown>;
+  /** The type of the raft messages that never arrive. */
+  readonly lostType?: string;
   readonly isDiskSick?: (at: number) => boolean;
   readonly isStarved?: (at: number) => boolean;
 }
@@ -15,7 +17,7 @@ interface MembersPlan {
 /** Opens three members without nodes, of which the first invites the others. */
 export async function openThreeMembers(
   world: SimulatedWorld,
-  { afterEach, isDiskSick, isStarved, travel }: MembersPlan,
+  { afterEach, isDiskSick, isStarved, lostType, travel }: MembersPlan,
 ) {
   const members: SchedulerMember[] = [];
   const runtimes: SimulatedRuntime[] = [];
@@ -24,7 +26,8 @@ export async function openThreeMembers(
   const network: MemberNetwork = {
     async send(address, clusterId, messages) {
       await travel();
-      members[Number.parseInt(address.slice(1), 10)]?.receive(clusterId, messages);
+      const arrived = messages.filter(({ type }) => type !== lostType);
+      members[Number.parseInt(address.slice(1), 10)]?.receive(clusterId, arrived);
       return true;
     },
   };

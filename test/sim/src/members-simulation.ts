@@ -169,8 +169,9 @@ async function heal(members: SimulatedMembers, marks: GivenMarks): Promise<void>
   for (const machine of machines) if (machine === lost || machine.life?.isStopping) members.kill(machine, 'process');
   for (const machine of machines) if (machine !== lost && machine.life === undefined) members.start(machine);
   marks.note(`healing without ${lost.address}`);
-  const before = marks.trace.length;
-  if (!(await world.runUntil(() => leaderOf(members) !== undefined && marks.trace.length > before, mostHealingMs))) {
+  const before = marks.latest.timestamp;
+  const goesOn = (): boolean => leaderOf(members) !== undefined && marks.latest.timestamp > before;
+  if (!(await world.runUntil(goesOn, mostHealingMs))) {
     throw new ViolationError('liveness: two of three members do not go on');
   }
   const lostId = memberIdAt(members, lost.address);

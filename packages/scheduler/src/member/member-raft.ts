@@ -258,7 +258,12 @@ export class MemberRaft {
     this.#electionTicksLeft = Math.max(0, this.#electionTicksLeft - 1);
     this.#ticksWithoutLeader = this.#node.hasLeader ? 0 : this.#ticksWithoutLeader + 1;
     const patience = Math.min(mostPatience, 1 + Math.floor(this.#ticksWithoutLeader / patienceTicks));
-    if (this.#ticksWithoutLeader % patience === 0) this.#step((node) => node.tick());
+    if (this.#ticksWithoutLeader % patience !== 0) return;
+    this.#step((node) => {
+      node.tick();
+      // Ids and timestamps are given out under the lease alone.
+      if (!this.#isSoleVoter) node.regainLease();
+    });
   }
 
   /** A leader on a sick disk or a starved node offers leadership to the others in turn, and any other such member campaigns last. */
