@@ -20,7 +20,7 @@ test.each([
 });
 
 test.each([
-  ['a write and a read spans both', [{ key: user }], [[order, user]]],
+  ['a write and a read spans both', [kvrpcpb.Mutation.create({ key: user })], [[order, user]]],
   ['a read and no write has nothing to keep together', [], []],
 ])('a prewrite with %s', (_, mutations, expected) => {
   const spans: unknown[] = [];

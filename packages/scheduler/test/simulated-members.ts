@@ -9,7 +9,7 @@ interface MembersPlan {
   /** Runs after each member is opened. The first member has to lead by its end. */
   readonly afterEach: (first: SchedulerMember) => Promise<unknown>;
   /** The type of the raft messages that never arrive. */
-  readonly lostType?: string;
+  readonly lostType?: string | undefined;
   readonly isDiskSick?: (at: number) => boolean;
   readonly isStarved?: (at: number) => boolean;
 }

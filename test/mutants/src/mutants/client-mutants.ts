@@ -68,8 +68,8 @@ export const clientMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'client/admission/admission',
-        find: 'turn).then(() => this.#perform(admitted, kind, work));',
-        replace: 'turn).then(() => void this.#perform(admitted, kind, work).catch(() => {}));',
+        find: 'const result = await this.#perform(admitted, kind, work);',
+        replace: 'const result = void this.#perform(admitted, kind, work).catch(() => {});',
       },
     ],
   },
