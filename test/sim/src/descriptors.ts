@@ -25,7 +25,7 @@ export const descriptors: Fault = async (context, random) => {
   if (fatal !== undefined && isDamageError(fatal) && !context.losses.isDamaged(node)) {
     throw new ViolationError(`${node.name} takes a lack of descriptors for damage: ${fatal.message}`);
   }
-  // A fault that has ended the process meanwhile has left the start to this one.
+  // Another fault may have stopped the node meanwhile. That fault does not start the node again, so this one has to.
   await (fatal === undefined ? start(context, node) : crash(context, node, random));
   excused.delete(node);
 };

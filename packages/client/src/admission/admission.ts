@@ -160,11 +160,15 @@ export class Admission {
       const leave = (): void => lines.leave(name);
       turn.then(leave, leave);
     }
-    return during('admission', turn).then(async () => {
-      const result = await this.#perform(admitted, kind, work);
-      // The writes were not stuck, but come faster than they are served. A store tells of no crowd at a hot key.
-      if (admitted.wasStuckAt !== undefined) this.noteCrowd(admitted.wasStuckAt);
-      return result;
+    return during('admission', turn).then(() => {
+      const result = this.#perform(admitted, kind, work);
+      const { wasStuckAt } = admitted;
+      if (wasStuckAt === undefined) return result;
+      // If this write succeeds, its region is slow and not down. That is the only sign of a crowd at a hot key, which no store reports.
+      return result.then((value) => {
+        this.noteCrowd(wasStuckAt);
+        return value;
+      });
     });
   }
 
@@ -184,7 +188,7 @@ export class Admission {
     this.#pace.noteRefusal(sentMs);
   }
 
-  /** Takes in that a request has waited for admission at the store of its destination, or was refused there. */
+  /** Takes in that requests reach a destination faster than it serves them. `Destination.crowdedAtMs` lists the signs. */
   noteCrowd(destination: Destination): void {
     destination.crowdedAtMs = this.#options.runtime.clock.monotonicMs();
   }

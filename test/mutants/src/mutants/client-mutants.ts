@@ -68,8 +68,8 @@ export const clientMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'client/admission/admission',
-        find: 'const result = await this.#perform(admitted, kind, work);',
-        replace: 'const result = void this.#perform(admitted, kind, work).catch(() => {});',
+        find: 'const result = this.#perform(admitted, kind, work);',
+        replace: 'const result = Promise.resolve(void this.#perform(admitted, kind, work).catch(() => {}));',
       },
     ],
   },
