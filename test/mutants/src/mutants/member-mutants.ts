@@ -43,6 +43,12 @@ export const memberMutants: readonly Mutant[] = [
     edits: [{ module: 'scheduler/id-allocator', find: 'this.#writer.requireLeadership();', replace: '' }],
   },
   {
+    id: 'leader-stays-without-a-lease',
+    description: 'a leader whose heir has not campaigned gives out no ids or timestamps for the rest of its term',
+    profile,
+    edits: [{ module: 'scheduler/member/member-raft', find: 'node.regainLease();', replace: ';' }],
+  },
+  {
     id: 'marks-without-a-majority',
     description: 'a change of the scheduler is acknowledged before a majority has it',
     profile,
