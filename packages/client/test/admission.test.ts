@@ -182,11 +182,17 @@ test("the requests of one long call, or of the client's own work, keep no call o
 
 test('the limit rises over a slow link, and falls with the first quick answer', async () => {
   const { admission, all, ask, run, world } = admissionOf(4);
-  admission.noteTrip(world.nowMs - 40);
+  times(32, () => admission.noteTrip(world.nowMs - 40));
   expect((await all(times(32, () => run(() => ask(40))))).at(-1)).toBe(80);
   admission.noteTrip(world.nowMs - 1);
   const startMs = world.nowMs;
   expect((await all(times(8, () => run(() => ask(40))))).at(-1)).toBe(startMs + 80);
+});
+
+test('the slow first answers of a cold client do not raise the limit', () => {
+  const { admission, world } = admissionOf(4);
+  for (const tripMs of [130, 90, 60]) admission.noteTrip(world.nowMs - tripMs);
+  expect(admission.stats().limit).toBe(4);
 });
 
 test('a transaction does not wait until a burst of earlier ones has begun', async () => {

@@ -9,6 +9,8 @@ const wayDelayMs = 40;
 const leastOnTheWay = { weight: 16, requests: 4 };
 /** The full limit fills a link with this round trip. It grows with a longer one, in which most requests only travel, up to eightfold. */
 const nearMs = 10;
+/** The shortest of this many round trips tells the length of a link. A client's first few are slow on any link, because their code is cold. */
+const leastTrips = 32;
 
 /**
  * How much work one client gives the database. The rest of its calls wait in the client, where they hold no snapshot and no lock, and can
@@ -26,6 +28,7 @@ export class Pace {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #byWaits: number;
   readonly #byWay: DelayLimit;
+  #trips = 0;
   #shortestTripMs = Number.POSITIVE_INFINITY;
   /** A request that was sent under a higher limit tells nothing of this one. */
   #fellAtMs = Number.NEGATIVE_INFINITY;
@@ -47,8 +50,10 @@ export class Pace {
   /** Takes in a request that was sent at `sentMs`, and has just been answered from another process. */
   noteTrip(sentMs: number): void {
     if (this.#shortestTripMs <= nearMs) return;
-    const { isSlowed } = this;
     this.#shortestTripMs = Math.min(this.#shortestTripMs, this.#clock.monotonicMs() - sentMs);
+    this.#trips += 1;
+    if (this.#trips < leastTrips) return;
+    const { isSlowed } = this;
     this.fullLimit = this.#callsAtOnce * Math.min(Math.max(1, Math.floor(this.#shortestTripMs / nearMs)), 8);
     this.#byWaits = isSlowed ? Math.min(this.#byWaits, this.fullLimit) : this.fullLimit;
     this.#byWay.value = isSlowed ? Math.min(this.#byWay.value, this.fullLimit) : this.fullLimit;
