@@ -37,6 +37,8 @@ export class StandardLog {
   /** Where the descriptor has a mode that does not block. */
   readonly #writeAtOnce: ((bytes: Buffer) => number) | undefined;
   #poolWrite: { readonly sinceMs: number; readonly done: Promise<void> } | undefined;
+  /** The size of the file at the start, and all that this log has written since. */
+  #leastFileSize: number;
   #isMoveDue = false;
   #refusals = 0;
   #exitsAtMs: number | undefined;
@@ -44,6 +46,7 @@ export class StandardLog {
   private constructor(descriptor: 1 | 2) {
     this.#descriptor = descriptor;
     this.#writeAtOnce = writerWithoutBlocking(descriptor, descriptor === 1 ? process.stdout : process.stderr);
+    this.#leastFileSize = fileSizeOf(descriptor);
     process.once('exit', () => this.#finish());
   }
 
@@ -141,6 +144,7 @@ export class StandardLog {
     if (outcome === 0 || hasCode(outcome, 'EAGAIN', 'EBUSY')) return false;
     if (typeof outcome === 'number') this.#backlog.wrote(outcome);
     else this.#backlog.failed();
+    if (typeof outcome === 'number') this.#leastFileSize += outcome;
     this.#refusals = 0;
     return true;
   }
@@ -150,10 +154,10 @@ export class StandardLog {
     this.#exitsAtMs ??= processClock.monotonicMs();
     if (this.hangs) return;
     if (this.#poolWrite !== undefined) {
-      // The pool finishes its write before the process ends. The pause lets that write come first.
+      // The pool finishes its write before the process ends, and the later lines have to come after that write.
       this.#poolWrite = undefined;
-      this.#backlog.wrote(this.#backlog.next(0).length);
-      if (!this.#backlog.isEmpty) pause(exitPauseMs);
+      this.#note(this.#backlog.next(0).length);
+      if (!this.#backlog.isEmpty) this.#awaitPool(this.#exitsAtMs + hangMs);
     }
     while (!this.#drain(this.#writeAtOnce ?? ((bytes) => writeSync(this.#descriptor, bytes)))) {
       const waitedMs = processClock.monotonicMs() - this.#exitsAtMs;
@@ -162,6 +166,18 @@ export class StandardLog {
       pause(exitPauseMs);
     }
   }
+
+  /** Without a callback, only the size of a file shows that the pool has written. Any other output gets one pause. */
+  #awaitPool(endMs: number): void {
+    do pause(exitPauseMs);
+    while (fileSizeOf(this.#descriptor) < this.#leastFileSize && processClock.monotonicMs() < endMs);
+  }
+}
+
+/** `NaN` for an output that is no regular file. */
+function fileSizeOf(descriptor: number): number {
+  const stats = fstatSync(descriptor);
+  return stats.isFile() ? stats.size : Number.NaN;
 }
 
 /**

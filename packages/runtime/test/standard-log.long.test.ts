@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, constants, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, constants, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -71,4 +71,16 @@ describe.runIf(process.platform === 'linux')('a log that is flooded', () => {
     const { exit } = await flood(kind, 'json', 'main');
     expect(await exit()).toBe(7);
   });
+});
+
+test('an exit writes its lines to a file after those that wait for the thread pool', () => {
+  const path = temporaryPath();
+  writeFileSync(path, 'of an earlier run\n');
+  const output = openSync(path, 'a');
+  onTestFinished(() => closeSync(output));
+  execFileSync(process.execPath, [fileURLToPath(new URL('./fixtures/busy-pool-process.mjs', import.meta.url))], {
+    env: { ...process.env, UV_THREADPOOL_SIZE: '1' },
+    stdio: ['ignore', output, 'inherit'],
+  });
+  expect(readFileSync(path, 'utf8')).toBe('of an earlier run\nfirst\nsecond\n');
 });
