@@ -8,11 +8,14 @@ import { stripVTControlCharacters } from 'node:util';
 import { root } from '../setup.mjs';
 import { checksOf } from './list.mjs';
 import { countsOf, reportsFolder, resultOf } from './results.mjs';
+import { lowerOwnSession } from './session-priority.mjs';
 
 const [name, ...moreArgs] = process.argv.slice(2);
 const tier = /** @type {Tier} */ (process.env['FLOTILLA_TIER']);
 const check = checksOf(tier).find((each) => each.name === name);
 if (check === undefined) throw new Error(`the tier ${tier} has no check ${name}; run checks through npm test`);
+
+if (check.lane === 'background') await lowerOwnSession();
 
 // Tests start nx themselves, and compare output without colours.
 const inherited = Object.entries(process.env).filter(([variable]) => !/^(NX_|FORCE_COLOR$)/.test(variable));
