@@ -86,9 +86,12 @@ export class ChaosRun {
     let reshaping: Reshaping | undefined;
     try {
       this.#say(`starting ${nodes} nodes and a scheduler in ${this.#world.directory}`);
+      members.ensureRunning('scheduler');
+      await this.#unlessAborted(cluster.awaitReady('scheduler', startLimitMs));
+      reshaping = await Reshaping.begin(cluster.schedulerAddress, nodes, this.#runtime);
       for (const member of cluster.members) members.ensureRunning(member);
       await this.#unlessAborted(cluster.startAll(startLimitMs));
-      reshaping = await Reshaping.begin(cluster.schedulerAddress, nodes, this.#runtime);
+      await reshaping.beginMoves();
       const started = await this.#startClients(cluster);
       workload = started.workload;
       await this.#makeFaults(members, workload);

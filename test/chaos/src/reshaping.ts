@@ -44,13 +44,17 @@ export class Reshaping {
     this.#timer = runtime.timers.every(1_000, () => void this.#listOperators().catch(() => {}));
   }
 
-  /** Call this before the first client begins: a region that has had load by then would not merge, and neither would its parts. */
+  /** Call this before the first node starts. A start alone can count as load, and then neither that region nor its parts would merge. */
   static async begin(schedulerAddress: string, nodes: number, runtime: Runtime): Promise<Reshaping> {
     const config = { requestTimeoutMs: 10_000 };
     const client = await OperatorClient.connect({ endpoints: [schedulerAddress], runtime, config });
     await change(client, restless);
-    if (nodes > replicas) await client.changeScheduler({ change: addScheduler, type: 'shuffle-region' });
     return new Reshaping(client, runtime, nodes > replicas);
+  }
+
+  /** Call this when every region has its replicas. */
+  async beginMoves(): Promise<void> {
+    if (this.#canMove) await this.#client.changeScheduler({ change: addScheduler, type: 'shuffle-region' });
   }
 
   get counts(): Reshapes {
