@@ -142,9 +142,10 @@ export class StandardLog {
   /** Notes the outcome of a write. Returns false if the reader has no room. */
   #note(outcome: number | Error): boolean {
     if (outcome === 0 || hasCode(outcome, 'EAGAIN', 'EBUSY')) return false;
-    if (typeof outcome === 'number') this.#backlog.wrote(outcome);
-    else this.#backlog.failed();
-    if (typeof outcome === 'number') this.#leastFileSize += outcome;
+    if (typeof outcome === 'number') {
+      this.#backlog.wrote(outcome);
+      this.#leastFileSize += outcome;
+    } else this.#backlog.failed();
     this.#refusals = 0;
     return true;
   }

@@ -44,7 +44,7 @@ export class Reshaping {
     this.#timer = runtime.timers.every(1_000, () => void this.#listOperators().catch(() => {}));
   }
 
-  /** Call this before the first node starts. A start alone can count as load, and then neither that region nor its parts would merge. */
+  /** Call this before the first node starts. A start alone can count as load, and neither a region that has had load nor its parts merge. */
   static async begin(schedulerAddress: string, nodes: number, runtime: Runtime): Promise<Reshaping> {
     const config = { requestTimeoutMs: 10_000 };
     const client = await OperatorClient.connect({ endpoints: [schedulerAddress], runtime, config });

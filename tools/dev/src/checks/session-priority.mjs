@@ -1,6 +1,6 @@
 // @ts-check
 // A kernel with autogroups shares the cores equally among sessions, and a process's niceness counts only within its session (see sched(7)).
-// nx starts each task in a new session, so a nice check would take as much from a cluster as any other check does.
+// nx starts each task in a new session, so a check with a high niceness would get as much CPU time as any other.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -10,7 +10,7 @@ const nice = 10;
 /** Linux takes one change in this time from all unprivileged processes together. */
 const changeIntervalMs = 100;
 
-/** Gives a low priority to the session that this process or its parent leads. The session of the user's terminal is left alone. */
+/** Gives a low priority to the session that this process or its parent leads. Any other session is left alone. */
 export async function lowerOwnSession() {
   if (!existsSync(autogroup)) return;
   const [, , , session] = (readFileSync('/proc/self/stat', 'utf8').split(') ').at(-1) ?? '').split(' ');
