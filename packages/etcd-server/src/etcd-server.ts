@@ -91,7 +91,7 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
     arePayloadsHandedOver: true,
     config: { retryMaxMs: 250, attemptTimeoutMs: 2_000 },
   });
-  const machine = new MachineAccess({ store, keys: machineRange, client });
+  const machine = new MachineAccess({ store, keys: machineRange, runtime, client });
   const { clusterId, storeId: memberId } = store;
   const headers = new ResponseHeaders({ clusterId, memberId, term: () => machine.replica.term });
   const tokens = new CallerTokens(machine, runtime.clock);

@@ -1,5 +1,6 @@
 import { machineRange } from '@flotilla/coordination/machine';
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
+import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
 import { LocalReplica } from '../src/machine/local-replica.ts';
@@ -11,7 +12,7 @@ const { Command, PlanChange, Query } = coordinationpb;
 test('a member that an earlier version has listed stays listed with its id, unless it has started', async () => {
   const node = await startMemoryNode();
   onTestFinished(() => node.close());
-  const replica = new LocalReplica(node.store, machineRange);
+  const replica = new LocalReplica(node.store, machineRange, createSystemRuntime({ logger: silentLogger }).clock);
   const plan = (ID: bigint, address: string) => {
     const put = etcdserverpb.Member.create({ ID, peerURLs: [`http://${address}`], isLearner: true });
     return replica.write(Command.encode(Command.create({ plan: PlanChange.create({ put }) })));

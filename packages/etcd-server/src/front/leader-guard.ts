@@ -1,9 +1,7 @@
 import type { Runtime } from '@flotilla/runtime';
 import { type EtcdError, etcdError } from '../etcd-error.ts';
-import type { LocalReplica } from '../machine/local-replica.ts';
+import { type LocalReplica, leaderlessMs } from '../machine/local-replica.ts';
 
-/** How long a member may know no leader before streams that need one end: three election timeouts, as in etcd. */
-const leaderlessMs = 3_000;
 const lookMs = 500;
 
 /** Ends streams whose callers would rather go elsewhere than wait on a member without a leader. */

@@ -1,7 +1,11 @@
 import { type errorpb, type flotillapb, raft_cmdpb } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
+import type { Runtime } from '@flotilla/runtime';
 
 const { CmdType, AdminCmdType } = raft_cmdpb;
+
+/** How long a member may know no leader before it stops expecting one: three election timeouts, as in etcd. */
+export const leaderlessMs = 3_000;
 
 /** The keys of the machine: they tell its region. */
 export interface MachineKeys {
@@ -22,17 +26,20 @@ export type LocalOutcome =
 export class LocalReplica {
   readonly #store: RaftStoreHandle;
   readonly #keys: MachineKeys;
+  readonly #clock: Runtime['clock'];
   readonly #watching: { unsubscribe(): void };
   #status: flotillapb.RegionStatus | undefined;
   #leaderId: number | undefined;
+  #leaderlessSinceMs: number | undefined;
   #term = 0;
   #ledTerm = 0;
   #leaderChanges = 0;
   #hasGivenUp = false;
 
-  constructor(store: RaftStoreHandle, keys: MachineKeys) {
+  constructor(store: RaftStoreHandle, keys: MachineKeys, clock: Runtime['clock']) {
     this.#store = store;
     this.#keys = keys;
+    this.#clock = clock;
     this.#watching = store.leadershipChanges.subscribe((changes) => {
       for (const { regionId, term, leader } of changes) {
         if (regionId === this.#status?.region?.id) this.#note(term, leader?.storeId);
@@ -80,6 +87,11 @@ export class LocalReplica {
     return this.leaderId === undefined && this.#status !== undefined;
   }
 
+  /** Whether the replica has known no leader for longer than a start or an election explains. */
+  get isCutOff(): boolean {
+    return this.isLeaderless && this.#clock.monotonicMs() - (this.#leaderlessSinceMs ?? Infinity) >= leaderlessMs;
+  }
+
   /** Whether this store has given up a write for want of a quorum, and has known no leader since. */
   get isDeserted(): boolean {
     return this.#hasGivenUp && this.refresh() !== undefined && this.isLeaderless;
@@ -117,6 +129,8 @@ export class LocalReplica {
   #note(term: number, leaderId: number | undefined): void {
     this.#term = term;
     this.#leaderId = leaderId;
+    this.#leaderlessSinceMs =
+      leaderId === undefined ? (this.#leaderlessSinceMs ?? this.#clock.monotonicMs()) : undefined;
     if (leaderId !== undefined) this.#hasGivenUp = false;
     if (leaderId === undefined || term <= this.#ledTerm) return;
     this.#ledTerm = term;

@@ -2,6 +2,7 @@ import { ClientError, type MachineClient, type MachineStream, RegionRefusalError
 import { coordinationpb, isBusyBy } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
 import type { Call } from '@flotilla/rpc/server';
+import { poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { etcdError } from '../etcd-error.ts';
 import { LocalReplica, type MachineKeys } from './local-replica.ts';
 
@@ -12,11 +13,12 @@ const requestTimeoutMs = 7_000;
 export interface MachineAccessOptions {
   readonly store: RaftStoreHandle;
   readonly keys: MachineKeys;
+  readonly runtime: Runtime;
   /** Reaches whichever replica can answer. Closed with the access. */
   readonly client: MachineClient;
 }
 
-/** The caller's abort signal; read only when the call goes to another store. */
+/** The caller's abort signal; read only when the call waits, or goes to another store. */
 type Patience = Pick<Call, 'signal'>;
 
 /** The way to the coordination machine: this store's replica where it can answer, else another's. */
@@ -27,12 +29,14 @@ export class MachineAccess {
   readonly #store: RaftStoreHandle;
   readonly #client: MachineClient;
   readonly #keys: MachineKeys;
+  readonly #runtime: Runtime;
 
-  constructor({ store, keys, client }: MachineAccessOptions) {
-    this.replica = new LocalReplica(store, keys);
+  constructor({ store, keys, runtime, client }: MachineAccessOptions) {
+    this.replica = new LocalReplica(store, keys, runtime.clock);
     this.#store = store;
     this.#client = client;
     this.#keys = keys;
+    this.#runtime = runtime;
   }
 
   /** Logs a command and returns the machine's answer. @throws {EtcdError} `timeout` when nobody knows whether it took effect. */
@@ -73,11 +77,14 @@ export class MachineAccess {
     return answer;
   }
 
-  /** Answers a query linearizably while this store's replica has a leader, and else with what that replica has. */
+  /** Answers a query linearizably, unless this store's replica is cut off. Then the replica answers with what it has. */
   async readLastKnown(payload: Uint8Array, call?: Patience): Promise<Uint8Array> {
-    const outcome = await this.replica.read(payload);
-    if (outcome.type === 'answered') return outcome.answer;
-    return (await this.readHere(payload)) ?? this.#ask(payload, { isRead: true, signal: call?.signal });
+    return this.#readUnlessCutOff(payload, () => !this.replica.isLeaderless, call);
+  }
+
+  /** As `readLastKnown`, but no other store answers for a replica here, so that a later dump has all that the answer tells of. */
+  async readBeforeDump(payload: Uint8Array, call?: Patience): Promise<Uint8Array> {
+    return this.#readUnlessCutOff(payload, () => this.replica.refresh() === undefined, call);
   }
 
   /** Answers a query that the leader alone can answer. */
@@ -101,6 +108,19 @@ export class MachineAccess {
   async close(): Promise<void> {
     this.replica.close();
     await this.#client.close();
+  }
+
+  /** A replica also knows no leader just after its start and during an election. It lacks acknowledged writes then, and so it waits. */
+  async #readUnlessCutOff(payload: Uint8Array, mayAskOthers: () => boolean, call?: Patience): Promise<Uint8Array> {
+    const plan = { policy: retryPolicies.change, signal: call?.signal, timeoutMs: requestTimeoutMs };
+    const answer = await poll(this.#runtime, plan, async () => {
+      const outcome = await this.replica.read(payload);
+      if (outcome.type === 'answered') return outcome.answer;
+      if (mayAskOthers()) return this.#ask(payload, { isRead: true, signal: call?.signal });
+      return this.replica.isCutOff ? this.readHere(payload) : undefined;
+    });
+    if (answer === undefined) throw etcdError('timeout');
+    return answer;
   }
 
   async #ask(

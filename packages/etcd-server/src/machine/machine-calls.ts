@@ -18,7 +18,12 @@ type Command = Omit<coordinationpb.Command, 'caller'>;
 type Query = Omit<coordinationpb.Query, 'caller'>;
 type Answer = coordinationpb.Answer;
 
-const readers = { anyone: 'read', leader: 'readFromLeader', survivor: 'readLastKnown' } as const;
+const readers = {
+  anyone: 'read',
+  leader: 'readFromLeader',
+  survivor: 'readLastKnown',
+  dumper: 'readBeforeDump',
+} as const;
 
 /** Calls of the machine in decoded messages, in the name of whoever calls. Each is refused with an `EtcdError`. */
 export class MachineCalls {
@@ -39,7 +44,7 @@ export class MachineCalls {
     return decodeAnswer(await this.#context.machine.write(payload, call))[answer] as NonNullable<Answer[Name]>;
   }
 
-  /** Asks a query and returns the field `answer` of the answer. With `survivor`, this store's replica answers alone if it has no leader. */
+  /** Asks a query and returns the field `answer` of the answer. With `survivor` and `dumper`, this store's replica answers alone if it is cut off. */
   async query<Name extends keyof Answer>(
     call: Call,
     query: Partial<Query>,

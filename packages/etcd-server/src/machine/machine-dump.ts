@@ -7,6 +7,7 @@ export async function* readDump(machine: MachineAccess, signal: AbortSignal): As
     coordinationpb.Subscription.encode(
       coordinationpb.Subscription.create({ dump: coordinationpb.DumpRequest.create() }),
     ),
+    'leader',
   );
   const end = (): void => stream.close();
   signal.addEventListener('abort', end, { once: true });

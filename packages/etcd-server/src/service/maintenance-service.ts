@@ -41,7 +41,8 @@ export function createMaintenanceService(context: ServiceContext, options: Maint
   const calls = new MachineCalls(context);
   const { machine, headers } = context;
   // These calls concern this member's own replica, and a rescue begins with them when the majority is lost.
-  const administer = (call: Call) => calls.query(call, { administration: {} }, 'administration', 'survivor');
+  const administer = (call: Call, who: 'survivor' | 'dumper' = 'survivor') =>
+    calls.query(call, { administration: {} }, 'administration', who);
   return [
     unary(Maintenance.status, (_request, call) => readStatus(context, options, call.signal)),
     unary(Maintenance.downgrade, async (request, call) => {
@@ -65,7 +66,7 @@ export function createMaintenanceService(context: ServiceContext, options: Maint
       return etcdserverpb.DefragmentResponse.create();
     }),
     unary(Maintenance.hash, async (_request, call) => {
-      const answer = await administer(call);
+      const answer = await administer(call, 'dumper');
       const revision = answer.header?.revision ?? 0n;
       const hash = await hashHistory(readDump(machine, call.signal), {
         revision,
@@ -74,7 +75,7 @@ export function createMaintenanceService(context: ServiceContext, options: Maint
       return { header: calls.headerOf(answer), hash };
     }),
     unary(Maintenance.hashKV, async (request, call) => {
-      const answer = await administer(call);
+      const answer = await administer(call, 'dumper');
       const header = calls.headerOf(answer);
       const { compactRevision } = answer;
       const revision = request.revision === 0n ? header.revision : request.revision;
@@ -89,7 +90,7 @@ export function createMaintenanceService(context: ServiceContext, options: Maint
     }),
     streamed(Maintenance.snapshot, async (stream) => {
       for await (const _request of stream.requests) {
-        await administer(stream);
+        await administer(stream, 'dumper');
         return sendSnapshot(stream, context, options);
       }
     }),
