@@ -1,7 +1,7 @@
 import { flotillapb, type raft_serverpb } from '@flotilla/protocol';
 import type { BackupPairs, RaftStoreHandle, StoreBackupSnapshot } from '@flotilla/raftstore';
 import { RequestError } from '@flotilla/rpc';
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import { assert, type Random, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import { toBackupLayout } from '@flotilla/transaction/store';
 
 /** The longest that one backup may have writes wait. */
@@ -55,11 +55,13 @@ export function createBackupCalls(store: RaftStoreHandle, runtime: Runtime): Bac
 class OpenSnapshots {
   readonly #store: RaftStoreHandle;
   readonly #runtime: Runtime;
+  readonly #random: Random;
   readonly #open = new Map<number, ServedSnapshot>();
 
   constructor(store: RaftStoreHandle, runtime: Runtime) {
     this.#store = store;
     this.#runtime = runtime;
+    this.#random = runtime.random.fork('cut');
   }
 
   begin(holdMs: number): flotillapb.HoldWritesResponse {
@@ -69,7 +71,8 @@ class OpenSnapshots {
     if (this.#open.size >= maxSnapshots) {
       throw new RequestError('resourceExhausted', `${maxSnapshots} backups are being made already`);
     }
-    const cutId = this.#runtime.random.fork('cut').integer(1, 2 ** 48);
+    const cutId = this.#random.integer(1, 2 ** 48);
+    assert(!this.#open.has(cutId), 'two snapshots have one id', { cutId });
     const snapshot = this.#store.beginBackupSnapshot?.(holdMs);
     if (snapshot === undefined) throw new RequestError('unimplemented', 'this store does not support backups');
     this.#open.set(cutId, new ServedSnapshot(snapshot, this.#runtime, () => void this.end(cutId)));

@@ -84,6 +84,30 @@ describe('a consistent snapshot of the cluster', () => {
   }
 });
 
+describe('snapshots that overlap', () => {
+  async function takeAfterPut(cluster: TestCluster, value: string, meddle?: Meddle): Promise<BackupSnapshot> {
+    await cluster.put('key', value);
+    return cluster.run(createTaker(cluster, meddle).takeCut());
+  }
+
+  it('have each its own moment', async () => {
+    await using cluster = await TestCluster.start(3, { seed: 1 });
+    const [first, second] = [await takeAfterPut(cluster, '1'), await takeAfterPut(cluster, '2')];
+    expect((await cluster.run(contentOf(first))).get('key')).toBe(1);
+    expect((await cluster.run(contentOf(second))).get('key')).toBe(2);
+  });
+
+  it('do not end with one whose reader has gone', async () => {
+    await using cluster = await TestCluster.start(3, { seed: 1 });
+    let isGone = false;
+    await takeAfterPut(cluster, '1', async (_method, _request, send) => (isGone ? broken : send()));
+    isGone = true;
+    const second = await takeAfterPut(cluster, '2');
+    await cluster.world.advance(90_000);
+    expect((await cluster.run(contentOf(second))).get('key')).toBe(2);
+  });
+});
+
 describe('the reader of a snapshot', () => {
   const all = 'a'.repeat(8) + 'b'.repeat(8) + 'c'.repeat(8);
 
