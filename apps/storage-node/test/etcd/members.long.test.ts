@@ -72,7 +72,9 @@ test("etcd's runbooks replace a dead member by way of a learner, and remove the 
   expect(await (await page(c, '/readyz')).text()).toContain('[-]non_learner failed');
   expect(votersAt(a, b, c)).toEqual(new Set([String([a.storeId, b.storeId])]));
   await eventually(() => expect(votersAt(c)).toEqual(votersAt(a, b)));
-  expect((await call(a, 'cluster/member/promote', { ID })).members.filter(({ isLearner }) => isLearner)).toEqual([]);
+  const promoted = await call(a, 'cluster/member/promote', { ID });
+  expect(promoted.message).toBeUndefined();
+  expect(promoted.members.filter(({ isLearner }) => isLearner)).toEqual([]);
   await until(async () => (await page(c, '/readyz')).ok);
 
   // The first node leads the scheduler, and answers the call that removes it.
