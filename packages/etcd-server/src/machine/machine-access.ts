@@ -82,7 +82,7 @@ export class MachineAccess {
     return this.#readUnlessCutOff(payload, () => !this.replica.isLeaderless, call);
   }
 
-  /** As `readLastKnown`, but no other store answers for a replica here, so that a later dump has all that the answer tells of. */
+  /** As `readLastKnown`, but a store with a replica never asks another store. A dump of that replica then has the answer's revision. */
   async readBeforeDump(payload: Uint8Array, call?: Patience): Promise<Uint8Array> {
     return this.#readUnlessCutOff(payload, () => this.replica.refresh() === undefined, call);
   }
@@ -110,7 +110,7 @@ export class MachineAccess {
     await this.#client.close();
   }
 
-  /** A replica also knows no leader just after its start and during an election. It lacks acknowledged writes then, and so it waits. */
+  /** A replica also knows no leader just after its start and during an election. The replica may lack acknowledged writes then, so the read waits. */
   async #readUnlessCutOff(payload: Uint8Array, mayAskOthers: () => boolean, call?: Patience): Promise<Uint8Array> {
     const plan = { policy: retryPolicies.change, signal: call?.signal, timeoutMs: requestTimeoutMs };
     const answer = await poll(this.#runtime, plan, async () => {
