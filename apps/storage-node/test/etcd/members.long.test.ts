@@ -1,7 +1,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { metapb, raft_cmdpb } from '@flotilla/protocol';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { flotillapb, metapb, raft_cmdpb, schedulerpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually, until } from '../../../../packages/test-harness/test/until.ts';
@@ -38,6 +39,20 @@ function votersAt(...nodes: readonly StorageNode[]): Set<string> {
   return new Set([...latest.values()].map((peers) => String(storeIdsOf(peers).sort((a, b) => a - b))));
 }
 
+/** Repeats what a region's new leader reports of a store that has not answered yet: that its replica lags. */
+function reportAsLagging(storeId: number, ...nodes: readonly StorageNode[]): Disposable {
+  return setInterval(() => {
+    for (const { clientParts, clusterId, store } of nodes) {
+      for (const { peer, region, role, term } of store.status()) {
+        if (region === undefined || role !== flotillapb.RaftRole.Leader) continue;
+        const pendingPeers = region.peers.filter((each) => each.storeId === storeId);
+        const report = { header: { clusterId }, region, leader: peer, term, pendingPeers };
+        clientParts.schedulerClient.regionHeartbeat(schedulerpb.RegionHeartbeatRequest.create(report));
+      }
+    }
+  }, 10);
+}
+
 test("etcd's runbooks replace a dead member by way of a learner, and remove the leader", async () => {
   const root = await mkdtemp(join(tmpdir(), 'flotilla-etcd-members-'));
   const runtime = createSystemRuntime({ logger: silentLogger });
@@ -72,7 +87,18 @@ test("etcd's runbooks replace a dead member by way of a learner, and remove the 
   expect(await (await page(c, '/readyz')).text()).toContain('[-]non_learner failed');
   expect(votersAt(a, b, c)).toEqual(new Set([String([a.storeId, b.storeId])]));
   await eventually(() => expect(votersAt(c)).toEqual(votersAt(a, b)));
-  const promoted = await call(a, 'cluster/member/promote', { ID });
+
+  // A change of leader makes the learner neither unhealthy nor unfit for a promotion.
+  using reports = reportAsLagging(c.storeId, a, b);
+  await until(async () => {
+    const roster = await a.clientParts.schedulerClient.roster?.({});
+    return roster?.members.some(({ hasData, isLearner }) => isLearner && !hasData);
+  });
+  expect(await (await page(c, '/health')).json()).toMatchObject({ health: 'true' });
+  const promotion = call(a, 'cluster/member/promote', { ID });
+  await sleep(100);
+  reports[Symbol.dispose]();
+  const promoted = await promotion;
   expect(promoted.message).toBeUndefined();
   expect(promoted.members.filter(({ isLearner }) => isLearner)).toEqual([]);
   await until(async () => (await page(c, '/readyz')).ok);
