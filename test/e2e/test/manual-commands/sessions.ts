@@ -25,6 +25,7 @@ export const notRun: Readonly<Record<string, string>> = {
   'node hello.mjs': 'The test readme-examples runs this program.',
   'node replica.mjs': 'Its ports are fixed. The tests growing and closing start three replicas by the same calls.',
   'node --watch': 'It names an option of Node.',
+  'node --no-turbo-fast-api-calls': 'It names an option of Node.',
   'npx flotilla-discovery playground': 'Its ports are fixed.',
   'ssh ': 'It needs another machine.',
   'systemctl ': 'It needs systemd, and root.',
