@@ -1,9 +1,13 @@
 import { EventEmitter } from 'node:events';
-import type { Collection } from '@flotilla/transaction';
+import { type Collection, TransactionError } from '@flotilla/transaction';
 import { type AdaptedDatabase, checkDatabase } from './adapted-database.ts';
 
 /** A collection takes no expiry beyond a hundred years. */
 const longestTtlMs = 100 * 365 * 86_400_000;
+/** Keyv 6 puts this between a namespace and a key, and does not tell the store its namespace. */
+const separator = '::';
+/** How many keys `clear` deletes at a time when it has to list them. */
+const keysPerPiece = 1000;
 
 /**
  * A store for Keyv 5 or 6 over a collection. Flotilla itself removes what has expired. `keyv.disconnect()` leaves the database open.
@@ -13,15 +17,32 @@ const longestTtlMs = 100 * 365 * 86_400_000;
 export class FlotillaKeyv extends EventEmitter {
   /** Keyv 5 offers `iterator` only for the dialects that it knows, so the store names one of them. */
   readonly opts: Record<string, unknown> = { dialect: 'etcd' };
-  /** Set by Keyv 5, which begins each key with it and a colon. */
-  namespace: string | undefined;
   readonly #collection: Collection<string>;
+  #namespace: string | undefined;
+  /** How many listeners for errors there were when the namespace was set. Each Keyv adds one just before it sets its namespace. */
+  #listeners = 0;
 
   /** @throws {TransactionError} with code `invalidArgument` for what is no database, and for a name that has not 1 to 128 characters. */
   constructor(database: AdaptedDatabase, name = 'keyv') {
     super();
     checkDatabase('FlotillaKeyv', database);
     this.#collection = database.collection(name, { values: 'text' });
+  }
+
+  /** Set by Keyv 5, which begins each key with it and a colon. */
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  /** @throws {TransactionError} with code `invalidArgument` for the namespace of a second Keyv, which the first one's `clear` would delete. */
+  set namespace(namespace: string | undefined) {
+    const listeners = this.listenerCount('error');
+    if (this.#listeners > 0 && listeners > this.#listeners && namespace !== this.#namespace) {
+      const text = `this store serves a Keyv with the namespace ${JSON.stringify(this.#namespace)}; under Keyv 5, give each Keyv a store of its own`;
+      throw new TransactionError('invalidArgument', `FlotillaKeyv: ${text}`);
+    }
+    this.#namespace = namespace;
+    this.#listeners = listeners;
   }
 
   /** The text that Keyv has stored. */
@@ -51,19 +72,27 @@ export class FlotillaKeyv extends EventEmitter {
     return (await this.#collection.clear({ ...(key !== '' && { start: key }), end: `${key}\0` })) > 0;
   }
 
-  /** Deletes the keys of the namespace, or all keys without one. */
+  /** Deletes the keys of the namespace, or without one the keys that are in no namespace. */
   async clear(): Promise<void> {
-    await (this.namespace ? this.#collection.clear(rangeOf(this.namespace)) : this.#collection.clear());
+    if (this.#namespace) return void (await this.#collection.clear(rangeOf(this.#namespace)));
+    const piece: { type: 'delete'; key: string }[] = [];
+    for await (const key of this.#collection.keys()) {
+      if (key.includes(separator)) continue;
+      if (piece.push({ type: 'delete', key }) === keysPerPiece) await this.#collection.batch(piece.splice(0));
+    }
+    if (piece.length > 0) await this.#collection.batch(piece);
   }
 
-  /** The keys and values of a namespace in one snapshot, in the order of the keys. */
+  /** The keys and values of a namespace, or those in no namespace, in one snapshot and in the order of the keys. */
   async *iterator<Value = string>(namespace?: string): AsyncGenerator<[string, Awaited<Value>], void> {
-    for await (const { key, value } of this.#collection.scan(rangeOf(namespace))) yield [key, value as Awaited<Value>];
+    for await (const { key, value } of this.#collection.scan(namespace ? rangeOf(namespace) : {})) {
+      if (namespace || !key.includes(separator)) yield [key, value as Awaited<Value>];
+    }
   }
 }
 
-function rangeOf(namespace: string | undefined): { readonly prefix?: string } {
-  return namespace ? { prefix: `${namespace}:` } : {};
+function rangeOf(namespace: string): { readonly prefix: string } {
+  return { prefix: `${namespace}:` };
 }
 
 /** Stores for Keyv are default exports by custom. */

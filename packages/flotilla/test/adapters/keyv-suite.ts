@@ -15,7 +15,7 @@ let collections = 0;
 
 /** Declares the tests of the store under each version of Keyv. Each test has a collection of its own. */
 export function declareKeyvSuite(name: string, database: () => Database): void {
-  describe.each(versions)(`${name}, version %i`, (_, Version) => {
+  describe.each(versions)(`${name}, version %i`, (version, Version) => {
     const begin = () => {
       const name = `keyv-${++collections}`;
       const keyvOf = (namespace?: string) =>
@@ -72,6 +72,27 @@ export function declareKeyvSuite(name: string, database: () => Database): void {
       await keyv.set('x', 1);
       await keyv.clear();
       expect(await stored.count()).toBe(0);
+    });
+
+    test('a Keyv with the defaults neither lists nor clears the keys of a namespace', async () => {
+      const { keyv, keyvOf } = begin();
+      const sessions = keyvOf('sessions');
+      await Promise.all([keyv.set('user:1', 1), sessions.set('x', 2)]);
+      expect(await Array.fromAsync(keyv.iterator())).toEqual([['user:1', 1]]);
+      await keyv.clear();
+      expect([await keyv.get('user:1'), await sessions.get('x')]).toEqual([undefined, 2]);
+    });
+
+    test('two namespaces share a store only if each clears its own keys', async () => {
+      const store = new FlotillaKeyv(database(), `keyv-${++collections}`);
+      const one = new Version({ store });
+      one.namespace = 'one';
+      const second = () => new Version({ store, namespace: 'other' });
+      if (version === 5) return expect(second).toThrow('give each Keyv a store of its own');
+      const other = second();
+      await Promise.all([one.set('x', 1), other.set('x', 2)]);
+      await one.clear();
+      expect([await one.get('x'), await other.get('x')]).toEqual([undefined, 2]);
     });
   });
 }
