@@ -21,17 +21,17 @@ test('makes a directory, marks it, and finds it again', async () => {
   const again = await openDataDirectory(path);
   expect(again.identity).toMatchObject({ clusterId: 5, storeId: 2 });
   expect(await readFile(join(path, 'FLOTILLA'), 'utf8')).toMatch(
-    /^\{"format":5,"clusterId":5,"storeId":2,"checksum":"[0-9a-f]{16}"\}\n$/,
+    /^\{"format":6,"clusterId":5,"storeId":2,"checksum":"[0-9a-f]{16}"\}\n$/,
   );
 });
 
 test('a marker keeps its format until it is given a later one, also beside other changes', async () => {
-  await writeCheckedFile(join(root, 'FLOTILLA'), { format: 5 });
+  await writeCheckedFile(join(root, 'FLOTILLA'), { format: 6 });
   await updateMarker(root, { clusterId: 5 });
-  expect((await readMarker(root))?.marker).toEqual({ format: 5, clusterId: 5 });
-  await Promise.all([updateMarker(root, { format: 6 }), updateMarker(root, { storeId: 2 })]);
-  await updateMarker(root, { format: 5 });
-  expect((await readMarker(root))?.marker).toEqual({ format: 6, clusterId: 5, storeId: 2 });
+  expect((await readMarker(root))?.marker).toEqual({ format: 6, clusterId: 5 });
+  await Promise.all([updateMarker(root, { format: 7 }), updateMarker(root, { storeId: 2 })]);
+  await updateMarker(root, { format: 6 });
+  expect((await readMarker(root))?.marker).toEqual({ format: 7, clusterId: 5, storeId: 2 });
 });
 
 test('removes the drafts that a crash has left, and no file of the user', async () => {
@@ -62,7 +62,7 @@ test('refuses another format', async () => {
   await expect(openDataDirectory(root)).rejects.toMatchObject({
     code: 'otherVersion',
     exitCode: 78,
-    message: `${root} is of format 9; this version reads format 6`,
+    message: `${root} is of format 9; this version reads format 7`,
   });
 });
 
@@ -99,7 +99,7 @@ test('no flipped bit of the marker is believed: its copy is read, or else the di
     const damaged = Buffer.from(whole);
     damaged[bit >> 3]! ^= 1 << (bit & 7);
     await writeFile(path, damaged);
-    expect(await readMarker(root), `bit ${bit}`).toEqual({ marker: { format: 5, ...identity }, isFromCopy: true });
+    expect(await readMarker(root), `bit ${bit}`).toEqual({ marker: { format: 6, ...identity }, isFromCopy: true });
   }
   await rm(`${path}.copy`);
   await expect(openDataDirectory(root)).rejects.toMatchObject({ exitCode: 65, message: expect.stringContaining(path) });

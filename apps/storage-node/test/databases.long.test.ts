@@ -172,5 +172,5 @@ test.for(samples)('a node takes over the directory of $release', async ({ releas
   const transactions = createTransactionClient({ ...node.clientParts, encoding: 'text' });
   cleanup.push('the transactions', () => transactions.close());
   if (orders > 0) expect(await transactions.collection('orders').count()).toBe(orders);
-  expect(await marker()).toMatchObject({ format: 6, clusterId, storeId });
+  expect(await marker()).toMatchObject({ format: 7, clusterId, storeId });
 });

@@ -49,7 +49,7 @@ export function KeyListing({ format, isEditable, kinds, list, place }: KeyListin
           <EntryTable {...table} columns={columns} canSort={page?.isNumbered ?? true} onField={openField} />
         )}
       </div>
-      {remarksOn(list, view, collection !== undefined).map((text) => (
+      {remarksOn(list, view).map((text) => (
         <p key={text} class="soft remark">
           {text}
         </p>
@@ -61,13 +61,10 @@ export function KeyListing({ format, isEditable, kinds, list, place }: KeyListin
   );
 }
 
-function remarksOn({ page: { error, value } }: KeyList, view: ListView, isCollection: boolean): string[] {
+function remarksOn({ page: { error, value } }: KeyList, view: ListView): string[] {
   const isSorted = view.sort !== undefined || view.sortByValue;
   const remarks = [
     value?.pairs.length === 0 && emptinessOf(value, view),
-    isCollection &&
-      value?.isNumbered === false &&
-      'Sorting by a column and page numbers need release 0.9 on all nodes.',
     isSorted && error?.status === 504 && 'Sorting reads all selected entries. A prefix or an index selects fewer.',
   ];
   return remarks.filter((text) => text !== false);

@@ -56,7 +56,7 @@ type LocalUse = Pick<LocalNodeOptions, 'catchesUp' | 'mayMark' | 'servesOnlyThis
 /**
  * Starts a cluster of one inside this process, in a directory or in memory. A `versionLifetimeMs` becomes its scheduler's setting.
  * With `servesOnlyThisProcess` nobody waits for what earlier such processes have left. With `catchesUp` the caller tells `upkeep` of the
- * opening and of the close. `clientName` names the clients in this process. A directory of release 0.8 keeps its format until `mayMark` holds.
+ * opening and of the close. `clientName` names the clients in this process. A directory of release 0.9 keeps its format until `mayMark` holds.
  */
 export async function openLocalDatabase(
   directory: string | undefined,

@@ -18,10 +18,10 @@ export interface DirectoryFormats {
 }
 
 /** The directory of a storage node, which `open()` writes too. `directory-migrations.ts` has the table of its formats. */
-export const nodeFormats: DirectoryFormats = { markerName: 'FLOTILLA', oldest: 2, firstChecked: 4, latest: 6 };
+export const nodeFormats: DirectoryFormats = { markerName: 'FLOTILLA', oldest: 2, firstChecked: 4, latest: 7 };
 
-/** The format of release 0.8. A directory gets it when it is opened, and keeps it while its cluster has a node of that release. */
-export const firstServedFormat = 5;
+/** The format of release 0.9. A directory gets it when it is opened, and keeps it while its cluster has a node of that release. */
+export const firstServedFormat = 6;
 
 /** The directory that earlier versions of `open()` wrote. It is read only to be migrated. */
 export const embeddedFormats: DirectoryFormats = { markerName: 'COORDINATION', oldest: 1, firstChecked: 3, latest: 3 };
@@ -65,7 +65,7 @@ export async function readDirectoryMarker(
   return { format, fields, damage: spoiled === undefined ? undefined : damageOf(spoiled, reason) };
 }
 
-/** The format for a directory that is rewritten, so that it can still go back to release 0.8 if it could before. */
+/** The format for a directory that is rewritten, so that it can still go back to release 0.9 if it could before. */
 export function servedFormatOf(marker: DirectoryMarker | undefined): number {
   return Math.max(marker?.format ?? nodeFormats.latest, firstServedFormat);
 }

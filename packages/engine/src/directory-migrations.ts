@@ -52,8 +52,10 @@ export const migrations: readonly Migration[] = [
   { format: 4 },
   // Release 0.4 keeps a key's newest version apart from its history. Both layouts are read, and the garbage collection converts the keys.
   { format: 5 },
-  // Release 0.9 may store what needs cluster version 9. A store marks its directory once no node of release 0.8 is left.
+  // Release 0.9 may store what needs cluster version 9.
   { format: 6 },
+  // Release 0.10 may store what needs cluster version 10. A store marks its directory once no node of release 0.9 is left.
+  { format: 7 },
 ];
 
 /**

@@ -120,11 +120,11 @@ const formatOf = async (directory: string) => JSON.parse(await readFile(join(dir
 
 async function previousEntry(context: TestContext): Promise<string> {
   const { root } =
-    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.8');
+    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.9');
   return join(root, 'packages/flotilla/dist/main/index.js');
 }
 
-test('release 0.8 opens its directory after the command has, and no more after a program has', async (context) => {
+test('release 0.9 opens its directory after the command has, and no more after a program has', async (context) => {
   const entry = await previousEntry(context);
   const directory = await temporaryDirectory();
   const body = "const db = await open(directory); await db.put('a', 'b'); await db.close(); process.exit();";
@@ -133,10 +133,10 @@ test('release 0.8 opens its directory after the command has, and no more after a
   expect(await command(directory, 'get a')).toMatch(/^b/);
   expect(await runPrevious()).toMatchObject({ code: 0 });
   await (await open(directory, patience)).close();
-  expect(await runPrevious()).toMatchObject({ code: 1, errors: expect.stringContaining('the directory has format 6') });
+  expect(await runPrevious()).toMatchObject({ code: 1, errors: expect.stringContaining('the directory has format 7') });
 });
 
-test('a directory keeps its format while a process of release 0.8 may have to take it over', async (context) => {
+test('a directory keeps its format while a process of release 0.9 may have to take it over', async (context) => {
   const entry = await previousEntry(context);
   const directory = await temporaryDirectory();
   const startPrevious = async () => {
@@ -151,12 +151,12 @@ test('a directory keeps its format while a process of release 0.8 may have to ta
   await first.stop('SIGKILL');
   await db.put('c', 'd');
   const second = await startPrevious();
-  expect(await formatOf(directory)).toBe(5);
+  expect(await formatOf(directory)).toBe(6);
   await second.stop('SIGKILL');
-  await expect.poll(() => formatOf(directory), { timeout: 60_000 }).toBe(6);
+  await expect.poll(() => formatOf(directory), { timeout: 60_000 }).toBe(7);
 });
 
-test('a process of release 0.8 is a client, takes over, and serves this version', async (context) => {
+test('a process of release 0.9 is a client, takes over, and serves this version', async (context) => {
   const directory = await temporaryDirectory();
   const entry = await previousEntry(context);
   const first = startProgram(entry, directory, "await open(directory, { shared: true }); console.log('open');");

@@ -60,7 +60,6 @@ export class JobAdditions {
     const edit = this.#edit;
     const additions = [...this.#additions];
     const contents = await Promise.all(additions.map(({ job }) => job.content));
-    edit.noteValues(contents);
     await removeJobs(edit, [...this.#removals.keys()]);
     const taken = await takenOf(
       edit,

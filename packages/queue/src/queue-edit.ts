@@ -1,5 +1,5 @@
 import type { Collection, CollectionShape, DatabaseTransaction, TransactionCollection } from '@flotilla/collection';
-import { durationOf, isTemporalFormat, physicalMsIn, timeOf } from '@flotilla/txn-format';
+import { durationOf, physicalMsIn, timeOf } from '@flotilla/txn-format';
 import { type DueJob, type DueRecord, isBundle, isSoundBundle, isSoundDue, jobsIn, runsOf } from './job-bundles.ts';
 import type { JobError } from './queue-calls.ts';
 import { QueueClock } from './queue-clock.ts';
@@ -94,11 +94,6 @@ export class QueueEdit {
   finishWith(step: () => Promise<void>): void {
     this.#tx.beforeCommit(this.#finish);
     this.#lastStep = step;
-  }
-
-  /** Notes the values of new jobs, which a record may carry as text. */
-  noteValues(contents: readonly Uint8Array[]): void {
-    if (contents.some((content) => isTemporalFormat(content))) this.#tx.noteTemporalValue();
   }
 
   /** Notes that the transaction chooses among the records of `due/` from one place up to another, which is left out. */

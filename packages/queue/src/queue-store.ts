@@ -43,7 +43,7 @@ const recordCodec = { encode: (text: string) => text, decode: (content: Buffer) 
 export interface QueueDependencies
   extends Pick<
     CollectionDependencies,
-    'clusterVersion' | 'config' | 'home' | 'runtime' | 'retryQueue' | 'leaderTimestamps' | 'isOfDeadProcess'
+    'config' | 'home' | 'runtime' | 'retryQueue' | 'leaderTimestamps' | 'isOfDeadProcess'
   > {
   readonly activity: QueueActivity;
   /** Bounds the waits of added jobs as it does those of the client's other calls. */

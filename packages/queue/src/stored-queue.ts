@@ -20,7 +20,6 @@ import {
   TransactionError,
   WaitQueue,
 } from '@flotilla/txn-client';
-import { isTemporalFormat } from '@flotilla/txn-format';
 import { AddBatcher } from './add-batcher.ts';
 import { type CheckedJob, checkedId, checkedJob, jobOptions } from './checked-job.ts';
 import { checkedTimes } from './cron-times.ts';
@@ -77,7 +76,6 @@ export class StoredQueue<Value> implements Queue<Value> {
   readonly #activity: QueueActivity;
   readonly #batcher: AddBatcher;
   readonly #home: Home;
-  readonly #clusterVersion: QueueDependencies['clusterVersion'];
   readonly #config: QueueDependencies['config'];
 
   static {
@@ -99,7 +97,6 @@ export class StoredQueue<Value> implements Queue<Value> {
     this.#reader = new JobReader(this.#store);
     this.#activity = deps.activity;
     this.#home = deps.home;
-    this.#clusterVersion = deps.clusterVersion;
     this.#config = deps.config;
     this.#batcher = new AddBatcher({
       addAll: (jobs) => this.#addAll(jobs),
@@ -116,10 +113,8 @@ export class StoredQueue<Value> implements Queue<Value> {
     const { signal, timeoutMs } = options ?? {};
     // A value that its schema refuses, and a job that may be rejected, must not fail the jobs that would share their transaction.
     const content = types.isPromise(job.content) ? await job.content : job.content;
-    const mayBeRejected =
-      job.ifExists === 'reject' || (isTemporalFormat(content) && !this.#clusterVersion.allows('temporalValues'));
     // A fence holds for a whole transaction too.
-    if (signal === undefined && timeoutMs === undefined && !mayBeRejected && !isBehindFence())
+    if (signal === undefined && timeoutMs === undefined && job.ifExists !== 'reject' && !isBehindFence())
       return this.#batcher.add(job, content.length);
     return (await this.#addAll([job], { signal, timeoutMs }))[0] as string;
   }

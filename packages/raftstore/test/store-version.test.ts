@@ -15,11 +15,11 @@ import { openRaftStore } from '../src/open-raft-store.ts';
 import { MemorySnapshotDirectory } from '../src/snapshot/memory-snapshot-directory.ts';
 import { StoreVersion } from '../src/store-version.ts';
 
-/** A store whose directory has format 5, beside one other store. */
+/** A store whose directory has format 6, beside one other store. */
 function storeBeside(other: VersionFields) {
-  const stores = [versionFieldsOf(5), other].map((fields, place) => metapb.Store.create({ id: place + 1, ...fields }));
+  const stores = [versionFieldsOf(6), other].map((fields, place) => metapb.Store.create({ id: place + 1, ...fields }));
   const mark = vi.fn(async (_format: number) => {});
-  const version = new StoreVersion({ format: 5, mark }, { getAllStores: async () => stores }, silentLogger);
+  const version = new StoreVersion({ format: 6, mark }, { getAllStores: async () => stores }, silentLogger);
   return { mark, version };
 }
 
@@ -29,24 +29,24 @@ test('the table of versions has the formats that this release serves', () => {
 });
 
 test('a directory keeps its format while a store of an earlier release is left', async () => {
-  const { mark, version } = storeBeside(metapb.Store.create({ binaryVersion: 8, readyVersion: 8 }));
+  const { mark, version } = storeBeside(metapb.Store.create({ binaryVersion: 9, readyVersion: 9 }));
   expect(await version.advance()).toBe(false);
   expect(mark).not.toHaveBeenCalled();
-  expect(version.fields).toEqual(versionFieldsOf(5));
-});
-
-test('a store claims the new format only once the mark is durable', async () => {
-  const { mark, version } = storeBeside(versionFieldsOf(5));
-  mark.mockRejectedValueOnce(new Error('the disk is full'));
-  await expect(version.advance()).rejects.toThrow('the disk is full');
-  expect(version.fields).toEqual(versionFieldsOf(5));
-  expect(await version.advance()).toBe(true);
-  expect(mark.mock.calls).toEqual([[6], [6]]);
   expect(version.fields).toEqual(versionFieldsOf(6));
 });
 
+test('a store claims the new format only once the mark is durable', async () => {
+  const { mark, version } = storeBeside(versionFieldsOf(6));
+  mark.mockRejectedValueOnce(new Error('the disk is full'));
+  await expect(version.advance()).rejects.toThrow('the disk is full');
+  expect(version.fields).toEqual(versionFieldsOf(6));
+  expect(await version.advance()).toBe(true);
+  expect(mark.mock.calls).toEqual([[7], [7]]);
+  expect(version.fields).toEqual(versionFieldsOf(7));
+});
+
 test('a store that closes while it asks leaves its directory alone', async () => {
-  const { mark, version } = storeBeside(versionFieldsOf(5));
+  const { mark, version } = storeBeside(versionFieldsOf(6));
   const advanced = version.advance();
   await version.close();
   expect(await advanced).toBe(false);
@@ -58,7 +58,7 @@ test.for(['alone', 'beside an older store'])('a store that opens %s raises the c
   const runtime = world.createRuntime('store');
   const scheduler = new MockScheduler(runtime);
   const mark = vi.fn(async (_format: number) => {});
-  const other = metapb.Store.create({ id: 99, address: 'other:7410', binaryVersion: 8, readyVersion: 8 });
+  const other = metapb.Store.create({ id: 99, address: 'other:7410', binaryVersion: 9, readyVersion: 9 });
   if (place !== 'alone') {
     const peers = [metapb.Peer.create({ id: 101, storeId: other.id })];
     scheduler.bootstrap(other, metapb.Region.create({ id: 100, regionEpoch: { confVer: 1, version: 1 }, peers }));
@@ -83,17 +83,17 @@ test.for(['alone', 'beside an older store'])('a store that opens %s raises the c
       storeAddress: 'own:7410',
       snapshotDirectory: new MemorySnapshotDirectory(runtime.clock),
       taskWorkers: 'inline',
-      directoryFormat: { format: 5, mark },
+      directoryFormat: { format: 6, mark },
     }),
   );
   if (place !== 'alone') {
     await world.advance(5_000);
     expect(mark).not.toHaveBeenCalled();
     scheduler.putStore({ ...other, ...versionFieldsOf() });
-    expect(clusterVersionOf(scheduler.getAllStores())).toBe(8);
+    expect(clusterVersionOf(scheduler.getAllStores())).toBe(9);
     await world.advance(2_500);
   }
-  expect(mark.mock.calls).toEqual([[6]]);
+  expect(mark.mock.calls).toEqual([[7]]);
   expect(clusterVersionOf(scheduler.getAllStores())).toBe(currentVersion);
   await settled(store.close());
 });

@@ -9,10 +9,10 @@ import { featureRefusal, refuseOlderCluster } from '../src/version/lagging-store
 /** What the stores of each kind say of themselves. */
 const said = {
   '0.4': { hasCollections: true },
-  '0.7': { binaryVersion: 7, readyVersion: 7 },
   '0.8': { binaryVersion: 8, readyVersion: 8 },
-  unmarked: versionFieldsOf(5),
-  marked: versionFieldsOf(6),
+  '0.9': { binaryVersion: 9, readyVersion: 9 },
+  unmarked: versionFieldsOf(6),
+  marked: versionFieldsOf(7),
 };
 type Kind = keyof typeof said;
 
@@ -20,10 +20,10 @@ const storesOf = (...kinds: Kind[]) =>
   kinds.map((kind, place) => metapb.Store.create({ id: place + 1, address: `node${place + 1}`, ...said[kind] }));
 
 test.for<[Kind[], number, number]>([
-  [['0.8', 'unmarked'], 8, 8],
-  [['0.8', 'marked'], 8, 8],
-  [['marked', 'unmarked'], 8, 9],
-  [['marked', 'marked'], 9, 9],
+  [['0.9', 'unmarked'], 9, 9],
+  [['0.9', 'marked'], 9, 9],
+  [['marked', 'unmarked'], 9, 10],
+  [['marked', 'marked'], 10, 10],
 ])('a cluster of %j has version %i, and can reach %i', ([kinds, version, reachable]) => {
   const removed = metapb.Store.create({ id: 9, state: metapb.StoreState.Tombstone });
   const stores = [...storesOf(...kinds), removed];
@@ -32,16 +32,8 @@ test.for<[Kind[], number, number]>([
 });
 
 test('a refusal names the older nodes alone', () => {
-  const refusal = featureRefusal('indexRows', storesOf('unmarked', '0.8', 'marked'));
-  expect(refusal).toMatch(/ need release 0\.9 .* older nodes: store 2 at node2$/);
-});
-
-test.for([
-  ['orderedScans', /^orderBy, offset, total .* need release/],
-  ['temporalValues', /^writes of Temporal values need release/],
-  ['indexRows', /^indexes with a part of the key, .* need release/],
-] as const)('the refusal of %s names what the user has asked for', ([feature, text]) => {
-  expect(featureRefusal(feature, storesOf('0.8'))).toMatch(text);
+  const refusal = featureRefusal('indexRows', storesOf('unmarked', '0.9', 'marked'));
+  expect(refusal).toMatch(/ need release 0\.10 .* older nodes: store 2 at node2$/);
 });
 
 test('a refusal says when only the mark of a directory is missing', () => {
@@ -50,23 +42,23 @@ test('a refusal says when only the mark of a directory is missing', () => {
   );
 });
 
-test('a cluster with nodes before 0.8 is refused, unless the only one is the node that asks', async () => {
+test('a cluster with nodes before 0.9 is refused, unless the only one is the node that asks', async () => {
   const clusterOf = (...kinds: Kind[]) => ({ getAllStores: async () => storesOf(...kinds) });
-  await expect(refuseOlderCluster(clusterOf('0.7', '0.8', '0.4'))).rejects.toMatchObject({
+  await expect(refuseOlderCluster(clusterOf('0.8', '0.9', '0.4'))).rejects.toMatchObject({
     code: 'unsupported',
     message: expect.stringMatching(
-      /release 0\.7 and 0\.4 or earlier \(store 1 at node1, store 3 at node3\); .* 0\.8 first/,
+      /release 0\.8 and 0\.4 or earlier \(store 1 at node1, store 3 at node3\); .* 0\.9 first/,
     ),
   });
-  await refuseOlderCluster(clusterOf('0.7', '0.8'), undefined, 1);
-  await refuseOlderCluster(clusterOf('0.8', 'marked'));
+  await refuseOlderCluster(clusterOf('0.8', '0.9'), undefined, 1);
+  await refuseOlderCluster(clusterOf('0.9', 'marked'));
   await refuseOlderCluster({ getAllStores: () => Promise.reject(new SchedulerError('notBootstrapped', 'not yet')) });
 });
 
 test('a tracker asks once a second until a feature is allowed, and then asks no more', async () => {
   let nowMs = 0;
   const clock = { monotonicMs: () => nowMs, wallMs: () => nowMs };
-  const getAllStores = vi.fn(async () => storesOf('0.8'));
+  const getAllStores = vi.fn(async () => storesOf('0.9'));
   const tracker = new ClusterVersionTracker({ getAllStores }, { clock, logger: silentLogger });
   await expect(tracker.require('indexRows')).rejects.toMatchObject({ code: 'unsupported' });
   getAllStores.mockResolvedValue(storesOf('marked'));

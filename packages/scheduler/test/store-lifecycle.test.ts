@@ -155,39 +155,39 @@ test('the explanation of a region names a silent store, and how to have its repl
 
 const ofRelease = (minor: number) => ({ hasCollections: true, binaryVersion: minor, readyVersion: minor });
 
-test('a store can go back to release 0.8 until all directories are marked, and never to an earlier one', async () => {
+test('a store can go back to release 0.9 until all directories are marked, and never to an earlier one', async () => {
   const [runtime, disk] = [new SimulatedWorld(1).createRuntime('scheduler'), new MemoryDisk()];
   const { core, engine } = await openCore(runtime, disk);
-  await core.bootstrap({ ...store(1), ...versionFieldsOf(5) }, region());
-  await core.putStore({ ...store(2), ...versionFieldsOf(6) });
-  await core.putStore({ ...store(1), ...ofRelease(8) });
-  await expect(core.putStore({ ...store(1), ...ofRelease(7) })).rejects.toThrow(/runs release 0\.7, .* 0\.8 first/);
+  await core.bootstrap({ ...store(1), ...versionFieldsOf(6) }, region());
+  await core.putStore({ ...store(2), ...versionFieldsOf(7) });
+  await core.putStore({ ...store(1), ...ofRelease(9) });
+  await expect(core.putStore({ ...store(1), ...ofRelease(8) })).rejects.toThrow(/runs release 0\.8, .* 0\.9 first/);
   await expect(core.putStore({ ...store(1), hasCollections: true })).rejects.toThrow('runs release 0.4 or earlier');
-  await expect(core.putStore(store(1))).rejects.toThrow('upgrade it to release 0.8 or later');
-  core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1, ...versionFieldsOf(6) }));
-  await expect(core.putStore({ ...store(3), ...ofRelease(8) })).rejects.toThrow('upgrade it to release 0.9 or later');
+  await expect(core.putStore(store(1))).rejects.toThrow('upgrade it to release 0.9 or later');
+  core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1, ...versionFieldsOf(7) }));
+  await expect(core.putStore({ ...store(3), ...ofRelease(9) })).rejects.toThrow('upgrade it to release 0.10 or later');
   // Store 1 is down when the scheduler starts again.
   await core.close();
   await engine.close();
   const { core: next } = await openCore(runtime, disk);
-  await expect(next.putStore({ ...store(3), ...ofRelease(8) })).rejects.toThrow('upgrade it to release 0.9 or later');
+  await expect(next.putStore({ ...store(3), ...ofRelease(9) })).rejects.toThrow('upgrade it to release 0.10 or later');
 });
 
-test('the record of an older store counts as version 8, except while that store still runs', async () => {
+test('the record of an older store counts as version 9, except while that store still runs', async () => {
   const world = new SimulatedWorld(1);
   const { core } = await openCore(world.createRuntime('scheduler'), new MemoryDisk());
   await core.bootstrap({ ...store(1), ...ofRelease(6) }, region());
-  await core.putStore({ ...store(2), ...versionFieldsOf(5) });
-  expect(clusterVersionOf(core.getStoreRecords())).toBe(8);
+  await core.putStore({ ...store(2), ...versionFieldsOf(6) });
+  expect(clusterVersionOf(core.getStoreRecords())).toBe(9);
   const heartbeat = schedulerpb.StoreStats.create({ storeId: 1, ...ofRelease(6) });
   expect(() => core.storeHeartbeat(heartbeat)).toThrow('store 1 runs release 0.6');
   expect(clusterVersionOf(core.getStoreRecords())).toBe(6);
   await world.advance(120_000);
-  expect(clusterVersionOf(core.getStoreRecords())).toBe(8);
+  expect(clusterVersionOf(core.getStoreRecords())).toBe(9);
 });
 
 test.each([
-  ['0.7', ofRelease(7)],
+  ['0.8', ofRelease(8)],
   ['0.4', { hasCollections: true }],
 ])(
   'a stopped cluster of release %s takes its upgraded stores back, and no store of that release',
@@ -208,10 +208,10 @@ test.each([
     for (const id of [2, 1, 3]) {
       await refuseOlderCluster(scheduler, undefined, id);
       await expect(core.putStore(older(id))).rejects.toThrow(`store ${id} runs release ${release}`);
-      await core.putStore({ ...store(id), ...versionFieldsOf(5) });
+      await core.putStore({ ...store(id), ...versionFieldsOf(6) });
       expect([clusterVersionOf(core.getStoreRecords()), reachableVersionOf(core.getStoreRecords())]).toEqual([
-        8,
-        id === 3 ? 9 : 8,
+        9,
+        id === 3 ? 10 : 9,
       ]);
     }
   },

@@ -168,7 +168,6 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
       home: transactions.home,
       runtime,
       retryQueue,
-      clusterVersion: transactions.deps.clusterVersion,
       activity: new QueueActivity(),
       admission: transactions.deps.requests.admission,
       closeWaits: transactions.closeWaits,

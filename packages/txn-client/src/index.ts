@@ -59,7 +59,7 @@ export type { ByteRange } from './range-scan.ts';
 export { readInParts } from './read-in-parts.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 export { RegionRequests } from './region-requests.ts';
-export { hasFeature, needsTemporalValues, requireFeature } from './required-feature.ts';
+export { hasFeature, requireFeature } from './required-feature.ts';
 export { Reservation, type ReservationOutcome } from './reservation.ts';
 export { reservationIn, yieldToReservation } from './reservation-wait.ts';
 export { isRestoring } from './restore-mark.ts';

@@ -1,5 +1,5 @@
 // A pushdown scan has a leader select or add up the pairs that it reads. Where a snapshot is read at nearby replicas, or a node still
-// compares by the rules of release 0.8, the caller reads all pairs and selects them itself, with the same `PushdownSelection`.
+// compares by the rules of release 0.9, the caller reads all pairs and selects them itself, with the same `PushdownSelection`.
 import { weightOf, weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion, isReservedRange } from '@flotilla/region';

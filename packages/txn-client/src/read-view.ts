@@ -1,7 +1,6 @@
 import { types } from 'node:util';
 import { compareKeys, keyText, prefixEnd, successorOf } from '@flotilla/region';
 import { type KnownOptions, optionsFlawOf, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
-import type { ClusterFeature } from '@flotilla/scheduler-client';
 import { type Condition, matcherOf, type Totals } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
@@ -219,12 +218,6 @@ export class ViewReader<Data> implements ReadView<Data> {
         return one && matches(one.value) ? one : undefined;
       });
     });
-  }
-
-  /** As `requireFeature`, for a read that needs the feature. */
-  require(feature: ClusterFeature): Promise<void> | undefined {
-    const requiring = this.#reader.require(feature, this.#options.time());
-    return requiring && this.#options.guard(() => requiring);
   }
 
   /** The first `limit` pairs of a range. The page with which a snapshot has begun costs no further step. */

@@ -1,5 +1,4 @@
 import { type ClusterFeature, type ClusterVersionTracker, UnsupportedFeatureError } from '@flotilla/scheduler-client';
-import { contentStartOf, isTemporalFormat } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -33,9 +32,4 @@ export async function hasFeature(...question: Parameters<typeof requireFeature>)
     if (error instanceof TransactionError && error.code === 'unsupported') return false;
     throw error;
   }
-}
-
-/** Whether the value of an entry, or a patch, may be sent only to a cluster that allows `temporalValues`. */
-export function needsTemporalValues(value: Uint8Array | undefined): boolean {
-  return value !== undefined && isTemporalFormat(value, contentStartOf(value));
 }

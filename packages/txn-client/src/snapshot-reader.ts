@@ -1,7 +1,6 @@
 import { currentCall, during } from '@flotilla/client';
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyBefore } from '@flotilla/region';
-import type { ClusterFeature } from '@flotilla/scheduler-client';
 import {
   clusterKeyOf,
   leaderTimestamp,
@@ -29,7 +28,6 @@ import {
   type ScanPage,
 } from './range-scan.ts';
 import { ReadMemory } from './read-memory.ts';
-import { requireFeature } from './required-feature.ts';
 import { TransactionError } from './transaction-error.ts';
 import { TurnReads } from './turn-reads.ts';
 
@@ -129,11 +127,6 @@ export class SnapshotReader {
   /** Whether a key is a row of an index whose entry the caller will get next. */
   protected leadsToEntry(_key: Uint8Array): boolean {
     return false;
-  }
-
-  /** As `requireFeature`, in this reader's cluster. */
-  require(feature: ClusterFeature, time: CallTime): Promise<void> | undefined {
-    return requireFeature(this.#deps.clusterVersion, feature, time);
   }
 
   /** The value of a key; `undefined` when there is none. */

@@ -7,7 +7,6 @@ import type { Fence } from './fences.ts';
 import { PatchCommit } from './patch-commit.ts';
 import { PatchesLeftError } from './patches-left.ts';
 import { PreconditionError } from './preconditions.ts';
-import { needsTemporalValues, requireFeature } from './required-feature.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 import type { TransactionReads } from './transaction-reads.ts';
@@ -20,8 +19,6 @@ import type { TransactionRun } from './transaction-run.ts';
  */
 export class TransactionEnd {
   usesCollections = false;
-  /** Whether a write has a value of Temporal in a record of its own, where the format of the value does not show. */
-  wrapsTemporalValues = false;
   readonly fences: Fence[] = [];
   readonly #run: TransactionRun;
   readonly #reads: TransactionReads<unknown>;
@@ -163,14 +160,6 @@ export class TransactionEnd {
     return this.usesCollections || this.#rows.areMissing || this.fences.length > 0;
   }
 
-  get #writesTemporalValues(): boolean {
-    const { patches, writes } = this.#run;
-    for (const { value } of writes.byKey.values()) if (needsTemporalValues(value)) return true;
-    for (const patched of patches.byKey.values())
-      if (patched.patches.some(({ encoded }) => needsTemporalValues(encoded))) return true;
-    return this.wrapsTemporalValues;
-  }
-
   /** Awaits the caller's writes, and adds the fences. Ends the transaction if a value is refused or a fence is higher. */
   async #completeWrites(time: CallTime): Promise<void> {
     const run = this.#run;
@@ -202,8 +191,6 @@ export class TransactionEnd {
       this.#patches ??= new PatchCommit(run, this.#reads);
       await this.#patches.prepare(time);
     }
-    const requiring = this.#writesTemporalValues && requireFeature(deps.clusterVersion, 'temporalValues', time);
-    if (requiring) await requiring;
     const basis = () => (this.#patches ?? this.#reads).basis();
     const adding = (locks.isOpen || rows.areMissing) && deps.indexes.addRows(writes, basis, time);
     if (adding) rows.schemaVersions = await adding;

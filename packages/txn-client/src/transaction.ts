@@ -136,11 +136,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#choice = range;
   }
 
-  /** Notes that a record of this transaction wraps a value of Temporal, so that the commit needs a cluster that allows those. */
-  noteTemporalValue(): void {
-    this.#end.wrapsTemporalValues = true;
-  }
-
   /** Has the upkeep of indexes read everything, because preconditions have just failed. */
   forgoPreconditions(): void {
     this.#reads.mayAssume = false;

@@ -21,7 +21,7 @@ test('a cluster that is being founded is waited for, but not beyond the timeout'
 });
 
 test('a client that was refused a feature has it with its first call after the upgrade, and then asks no more', async () => {
-  const getAllStores = vi.fn(async () => [metapb.Store.create({ id: 1, ...versionFieldsOf(5) })]);
+  const getAllStores = vi.fn(async () => [metapb.Store.create({ id: 1, ...versionFieldsOf(6) })]);
   const tracker = new ClusterVersionTracker({ getAllStores }, runtime);
   await expect(requireFeature(tracker, 'indexRows', timeOf(200_000))).rejects.toMatchObject({ code: 'unsupported' });
   getAllStores.mockResolvedValue([metapb.Store.create({ id: 1, ...versionFieldsOf() })]);

@@ -154,7 +154,6 @@ export {
   dateOfSeconds,
   decodeStructured,
   isStructured,
-  isTemporalFormat,
   structuredContent,
   structuredMark,
 } from './structured-content.ts';

@@ -1,7 +1,6 @@
 // A structured value is CBOR behind the tag 55799, which only says that CBOR follows.
 //
-// Format 2 has that tag twice, and is written exactly for values that hold a value of Temporal (`temporal-tags.ts`). So a writer sees at
-// once that the cluster has to allow the value, and release 0.8, which would read tag 27 as an Error, refuses the value as a whole.
+// Format 2 has that tag twice, and is written exactly for values that hold a value of Temporal (`temporal-tags.ts`).
 
 import { copyToOwnBuffer, viewInThisRealm } from '@flotilla/runtime';
 import { type DecodeOptions, decode, Token, Tokenizer, Type } from 'cborg';
@@ -65,9 +64,9 @@ export function isStructured(bytes: Uint8Array, from = 0): boolean {
   );
 }
 
-/** Whether content is a structured value of format 2, which needs the cluster feature `temporalValues`. */
-export function isTemporalFormat(bytes: Uint8Array, from = 0): boolean {
-  return isStructured(bytes, from) && isStructured(bytes, from + structuredMark.length);
+/** Whether content is a structured value of format 2. */
+function isTemporalFormat(bytes: Uint8Array): boolean {
+  return isStructured(bytes) && isStructured(bytes, structuredMark.length);
 }
 
 /** The content of a value that the format keeps. The inverse of `decodeStructured`. */

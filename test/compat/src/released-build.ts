@@ -9,8 +9,8 @@ import { promisify } from 'node:util';
 import { checkoutRoot, type Package, publicPackages } from './workspace.ts';
 
 /** The previous release: its clusters are upgraded node by node, and its programs and scripts keep working. */
-const number = '0.8';
-const commit = '01f6990f';
+const number = '0.9';
+const commit = '9b064480';
 
 /** A released commit, checked out and built. */
 export interface Release {
@@ -23,9 +23,6 @@ const modules = join(checkoutRoot, 'node_modules');
 
 /** The main module of the compiler's command. */
 const compiler = join(modules, 'typescript', 'bin', 'tsc');
-
-/** The libraries whose present version no longer fits the release, and the names under which the former version is installed. */
-const formerLibraries: Readonly<Record<string, string>> = { 'cross-spawn': 'cross-spawn-7' };
 
 /** The functions of `tools/dev/src/user-cache.mjs`. That script is no package, because it runs before anything is installed. */
 interface UserCache {
@@ -163,7 +160,7 @@ async function linkLibraries(draft: string, packages: readonly Package[]): Promi
   await mkdir(join(draft, 'node_modules', '@flotilla'), { recursive: true });
   for (const name of await readdir(modules)) {
     if (/^(\.|@flotilla$|flotilla$)/.test(name)) continue;
-    await link(join(modules, formerLibraries[name] ?? name), join(draft, 'node_modules', name));
+    await link(join(modules, name), join(draft, 'node_modules', name));
   }
   for (const { directory } of packages) {
     const nested = join(checkoutRoot, relative(draft, directory), 'node_modules');

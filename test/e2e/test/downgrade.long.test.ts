@@ -44,11 +44,11 @@ async function leadSchedulerAt(cluster: ProcessCluster, node: number): Promise<v
   }
 }
 
-test('the first upgraded node of a cluster of 0.8 goes back with all data', {
+test('the first upgraded node of a cluster of 0.9 goes back with all data', {
   timeout: 10 * minute,
 }, async (context) => {
   const release =
-    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.8');
+    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.9');
   const released = commandsOf(release.packages);
   const current = { node: released.get('flotilla-node')!, scheduler: released.get('flotilla-scheduler')! };
   const cluster = await ProcessCluster.start({ programs: current, nodeOptions, scheduler: 'inside' });

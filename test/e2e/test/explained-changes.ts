@@ -1,4 +1,4 @@
-/** An upgrade step that an example of the 0.8 manual needs. */
+/** An upgrade step that an example of the 0.9 manual needs. */
 export interface ExplainedChange {
   /** The page, and the example's place in it. */
   readonly example: string;
@@ -8,5 +8,5 @@ export interface ExplainedChange {
   readonly inChangelog: string;
 }
 
-/** The examples of the 0.8 manual that no longer work as they were written. */
+/** The examples of the 0.9 manual that no longer work as they were written. */
 export const explainedChanges: readonly ExplainedChange[] = [];

@@ -127,7 +127,7 @@ test('refuses a directory of another version, and one that it cannot write to', 
   await writeFile(join(dataDir, 'FLOTILLA'), '{"format":1}\n');
   const version = await spawnNode(dataDir, await freePorts()).ended;
   expect(version.code).toBe(78);
-  expect(refusalOf(version).msg).toContain('is of format 1; this version reads format 6');
+  expect(refusalOf(version).msg).toContain('is of format 1; this version reads format 7');
 
   const file = join(directory, 'file');
   await writeFile(file, '');

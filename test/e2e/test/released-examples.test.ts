@@ -5,14 +5,14 @@ import { compileExamples, docExamples, hasCommit, runExample } from '../src/doc-
 import { explainedChanges } from './explained-changes.ts';
 import outputs from './released-outputs.json' with { type: 'json' };
 
-// The examples of the 0.8 manual compile against the packed package, and print what they printed then. test/compat/README.md says what to
+// The examples of the 0.9 manual compile against the packed package, and print what they printed then. test/compat/README.md says what to
 // do when one fails.
 
-const commit = '01f6990f';
+const commit = '9b064480';
 const isInHistory = hasCommit(commit);
 if (!isInHistory) process.stderr.write(`skipped: the history of this checkout does not have the commit ${commit}\n`);
 
-describe.runIf(isInHistory)('the examples of the 0.8 manual', { timeout: 600_000 }, () => {
+describe.runIf(isInHistory)('the examples of the 0.9 manual', { timeout: 600_000 }, () => {
   let examples: Map<string, string>;
   let cluster: CommandCluster;
   beforeAll(async () => {

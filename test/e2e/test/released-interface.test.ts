@@ -19,9 +19,9 @@ const current = [
   packageAt(join(installedPackage().directory, 'node_modules', 'flotilla')),
 ];
 
-test('a script for 0.8 finds every command, flag, variable and exit code', { timeout: 600_000 }, async (context) => {
+test('a script for 0.9 finds every command, flag, variable and exit code', { timeout: 600_000 }, async (context) => {
   const release =
-    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.8');
+    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.9');
   const commands = commandsOf(release.packages);
   expect([...commands.keys()]).toEqual(expect.arrayContaining(['flotilla', 'flotilla-node', 'flotilla-scheduler']));
   expect((await compareCommands(commands, commandsOf(current))).map(sentenceOf)).toEqual([]);

@@ -14,11 +14,11 @@ afterEach(async () => {
   for (const close of closers.splice(0).reverse()) await close();
 }, minute);
 
-test('nothing acknowledged is lost while a cluster of 0.8 is upgraded node by node', {
+test('nothing acknowledged is lost while a cluster of 0.9 is upgraded node by node', {
   timeout: 10 * minute,
 }, async (context) => {
   const release =
-    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.8');
+    (await buildPreviousRelease()) ?? context.skip('the history of this checkout does not have release 0.9');
   const released = commandsOf(release.packages);
   // Each process is started from what stands here at that time.
   const current = { node: released.get('flotilla-node')!, scheduler: released.get('flotilla-scheduler')! };
@@ -61,10 +61,10 @@ test('nothing acknowledged is lost while a cluster of 0.8 is upgraded node by no
     for (const { output } of scans) expect(output.toString().trim().split('\n')).toEqual(orders.sort());
   }
   const status = () => outputOf(flotilla(cluster, 'status'));
-  await expect.poll(status, { timeout: minute }).toMatch(/^cluster version 9 \(release 0\.9\)\ntolerates/m);
+  await expect.poll(status, { timeout: minute }).toMatch(/^cluster version 10 \(release 0\.10\)\ntolerates/m);
   expect(await formatsOf(cluster)).toEqual([6, 6, 6]);
   const log = await readFile(cluster.planOf(0).logPath, 'utf8');
-  expect(log).toContain('all nodes are upgraded, and this store begins to write format 6');
+  expect(log).toContain('all nodes are upgraded, and this store begins to write format 7');
   await bank.work(20);
   await bank.check();
 
@@ -82,7 +82,7 @@ test('nothing acknowledged is lost while a cluster of 0.8 is upgraded node by no
   await cluster.stop(0);
   current.node = released.get('flotilla-node')!;
   expect((await cluster.spawn(0).ended).code).not.toBe(0);
-  expect(await cluster.logTail(0)).toContain('is of format 6; this version reads format 5');
+  expect(await cluster.logTail(0)).toContain('is of format 7; this version reads format 6');
   current.node = programs.node;
   cluster.spawn(0);
   await cluster.awaitReady(0);

@@ -29,12 +29,12 @@ async function checkIn(cluster: TestCluster, versions: { binaryVersion: number; 
 
 test('a restore waits for a new cluster to be founded, and to take up the present version', async () => {
   await using cluster = await TestCluster.start(1);
-  await expect(checkIn(cluster, { binaryVersion: currentVersion, readyVersion: 8 })).resolves.toBeUndefined();
+  await expect(checkIn(cluster, { binaryVersion: currentVersion, readyVersion: 9 })).resolves.toBeUndefined();
 });
 
 test('a restore does not wait for the upgrade of an older store', async () => {
   await using cluster = await TestCluster.start(1);
-  await expect(checkIn(cluster, { binaryVersion: 8, readyVersion: 8 })).rejects.toMatchObject({
+  await expect(checkIn(cluster, { binaryVersion: 9, readyVersion: 9 })).rejects.toMatchObject({
     code: 'restoreRefused',
   });
 });

@@ -127,7 +127,7 @@ function servedKeys(): Promise<Record<string, string>> {
 it('calls a whole directory whole, also with --accept-loss, and changes nothing', async () => {
   const before = await filesOf(directory);
   expect(await bench.run('check', '--data-dir', directory)).toBe(0);
-  expect(bench.terminal.output).toBe(`${directory} is whole (directory of open(), format 6)\n`);
+  expect(bench.terminal.output).toBe(`${directory} is whole (directory of open(), format 7)\n`);
   expect(await check('--accept-loss')).toMatchObject({ code: 0, isWhole: true });
   expect(await filesOf(directory)).toEqual(before);
 });

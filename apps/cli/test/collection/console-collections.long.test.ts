@@ -8,7 +8,7 @@ import { createLocalStore } from '@flotilla/server/local-store';
 import { createTransactionClient } from '@flotilla/transaction';
 import { openTransactionStore } from '@flotilla/transaction/store';
 import Fastify from 'fastify';
-import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeEach, expect, test } from 'vitest';
 import { grantedEntriesOf } from '../../src/account/collection-grant.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });
@@ -313,39 +313,6 @@ test('pages forwards and backwards by cursors, and a cursor does not widen the p
     expect(pairs.map(({ key }: { key: string }) => atob(key).slice(0, 5))).toEqual(Array(count).fill('page/'));
   }
   await db.collection('steps').clear();
-});
-
-test('pages by cursors alone while a store still has the previous release', async () => {
-  const getAllStores = async () => {
-    return (await schedulerClient.getAllStores()).map((one) => ({ ...one, binaryVersion: 8, readyVersion: 8 }));
-  };
-  const mixed = new Proxy(schedulerClient, {
-    get: (target, name) => {
-      const member = name === 'getAllStores' ? getAllStores : Reflect.get(target, name);
-      return typeof member === 'function' ? member.bind(target) : member;
-    },
-  });
-  const older = createConsole({
-    ...{ hostNames: [], isEditable: true, runtime },
-    cluster: () => ({ ...cluster, schedulerClient: mixed }),
-  });
-  onTestFinished(() => older.close());
-  const routes = Fastify();
-  older.addRoutes(routes);
-  const ask = async (path: string, query: Record<string, string> = {}) =>
-    (
-      await routes.inject({ url: `/api/data${path}`, query: { in: 'ropes', where: '["n>0"]', ...query }, headers })
-    ).json();
-  const ropes = db.collection('ropes');
-  await ropes.batch(Array.from({ length: 102 }, (_, n) => ({ type: 'put', key: `r${100 + n}`, value: { n } })));
-  const first = await ask('');
-  expect(first).toMatchObject({ isNumbered: false, hasMore: true });
-  const second = await ask('', { cursor: first.next });
-  expect(second).toMatchObject({ pairs: [{ key: base64('r201') }], hasMore: false });
-  expect((await ask('', { cursor: second.previous })).pairs).toEqual(first.pairs);
-  expect(await ask('/count')).toEqual({ count: 101 });
-  for (const query of [{ column: 'n' }, { offset: '100' }]) expect((await ask('', query)).error).toContain('0.9');
-  await ropes.clear();
 });
 
 test('finds far pages of a large collection, in the order of keys and of a column', async () => {

@@ -132,12 +132,12 @@ test('a collection comes back under another name, with its expiries and whole in
   expect(await db.collections()).not.toContain('restores:unfinished');
 });
 
-/** Lets the scheduler of a database say that its store runs release 0.8, until the returned function is called or the test ends. */
-async function pretendRelease08({ schedulerClient }: typeof local): Promise<() => void> {
+/** Lets the scheduler of a database say that its store runs release 0.9, until the returned function is called or the test ends. */
+async function pretendRelease09({ schedulerClient }: typeof local): Promise<() => void> {
   const stores = (await schedulerClient.getAllStores()).map((store) => ({
     ...store,
-    binaryVersion: 8,
-    readyVersion: 8,
+    binaryVersion: 9,
+    readyVersion: 9,
   }));
   const spy = vi.spyOn(schedulerClient, 'getAllStores').mockResolvedValue(stores);
   onTestFinished(() => spy.mockRestore());
@@ -159,8 +159,8 @@ test('a cluster that is not upgraded refuses a backup of an upgraded one before 
     await target.close();
   });
   const destination = { records, scheduler: target, clock: runtime.clock };
-  const refusal = { code: 'restoreRefused', message: expect.stringContaining('the backup needs release 0.9') };
-  const upgrade = await pretendRelease08(target);
+  const refusal = { code: 'restoreRefused', message: expect.stringContaining('the backup needs release 0.10') };
+  const upgrade = await pretendRelease09(target);
   await expect(restoreBackup(source, destination, { signal })).rejects.toMatchObject(refusal);
   expect([await records.isEmpty(signal), await records.mark(signal)]).toEqual([true, undefined]);
   upgrade();

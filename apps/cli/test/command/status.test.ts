@@ -201,7 +201,7 @@ test('tells of damage and renewals below the tables, and as JSON', async () => {
 });
 
 test('names the nodes that hold the cluster version back', async () => {
-  const said = [versionFieldsOf(5), { binaryVersion: 8, readyVersion: 8 }];
+  const said = [versionFieldsOf(6), { binaryVersion: 9, readyVersion: 9 }];
   bench.cluster.reports = stores.map((store, position) => ({
     type: 'answered',
     store: { ...store, ...said[position] },
@@ -209,8 +209,8 @@ test('names the nodes that hold the cluster version back', async () => {
   }));
   expect(await bench.run('status')).toBe(0);
   expect(bench.terminal.output.split('\n').filter((line) => /cluster version|held back/.test(line))).toEqual([
-    'cluster version 8 (release 0.8)',
-    '  held back by store 2 at 127.0.0.1:7420, which runs release 0.8',
+    'cluster version 9 (release 0.9)',
+    '  held back by store 2 at 127.0.0.1:7420, which runs release 0.9',
   ]);
 });
 

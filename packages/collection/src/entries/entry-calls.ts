@@ -9,8 +9,6 @@ import {
   type CallTime,
   type ClientDependencies,
   KeyTurn,
-  needsTemporalValues,
-  requireFeature,
   reservationIn,
   TransactionError,
   yieldTo,
@@ -105,8 +103,6 @@ export async function writeEntry(
   time: CallTime,
   indexGeneration?: bigint,
 ): Promise<WrittenEntry> {
-  const requiring = needsTemporalValues(write.value) && requireFeature(deps.clusterVersion, 'temporalValues', time);
-  if (requiring) await requiring;
   const waiting = awaitKnownObstacle(deps, write.key, time);
   let overrules = waiting && (await waiting);
   let writeId = deps.leaderTimestamps.takeWriteIdFor(write.key)?.start;

@@ -202,7 +202,6 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
           range: all,
           pairs: countedPerPage,
         }));
-        await aggregation.require(opened.reader);
         await this.#addRange(opened, selector, aggregation);
         return aggregation;
       },

@@ -38,8 +38,6 @@ export const aggregateOptions = {
 
 /** One call of `aggregate` or `count`. */
 export class Aggregation extends Accumulation {
-  /** Whether the call has `orderBy` or `limit`, which need the feature `orderedScans`. */
-  readonly #isOrdered: boolean;
   readonly #hasJsonValues: boolean;
   /** Whether the values are text or bytes, whose type says nothing of their fields. */
   readonly #hasRawValues: boolean;
@@ -68,8 +66,7 @@ export class Aggregation extends Accumulation {
       maxGroups: limit === undefined ? rowWorkLimits.groups : rowWorkLimits.limitedGroups,
     };
     super(shape, spec, conditionIn(shape, asked));
-    this.#isOrdered = limit !== undefined || orderBy !== undefined;
-    if (this.#isOrdered && spec.groupBy.length === 0)
+    if ((limit !== undefined || orderBy !== undefined) && spec.groupBy.length === 0)
       throw invalid(`${limit === undefined ? 'orderBy' : 'limit'}: applies to groups, and so needs groupBy`);
     this.#order = groupOrderIn(orderBy, spec);
     this.#limit = limit === undefined ? undefined : checkedCount('limit', limit);
@@ -78,15 +75,9 @@ export class Aggregation extends Accumulation {
     this.#hasRawValues = shape.hasPlainNumbers && !shape.hasJsonValues;
   }
 
-  /** `undefined` if the cluster is known to have what the call needs. @throws {TransactionError} with code `unsupported`. */
-  require(reader: PairReader): Promise<void> | undefined {
-    return this.#isOrdered ? reader.require?.('orderedScans') : undefined;
-  }
-
   /** Adds the entries of a range. */
   addRange(reader: PairReader, range: StoredRange): Promise<void> {
-    const add = () => aggregateRange(reader, range, this);
-    return this.require(reader)?.then(add) ?? add();
+    return aggregateRange(reader, range, this);
   }
 
   /** What `aggregate` resolves with. Its type follows from the options, and so is the caller's to name. */

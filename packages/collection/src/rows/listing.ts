@@ -85,8 +85,6 @@ export class Listing<Value, Key> {
 
   /** The entries from the beginning of the page on, for `read`. */
   async *pairs(source: ListSource): AsyncGenerator<PlacedPair> {
-    const requiring = source.reader.require?.('orderedScans');
-    if (requiring !== undefined) await requiring;
     yield* this.#orderBy.length > 0 ? this.#sorted(source) : this.#inRangeOrder(source);
   }
 

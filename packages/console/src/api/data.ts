@@ -117,7 +117,7 @@ export interface DataPage {
   readonly next?: string;
   /** The `cursor` of the page before, if this page was found by a `cursor` and is not the first. */
   readonly previous?: string;
-  /** Whether `offset`, `total` and sorting work. They do not for raw keys, nor until all nodes have release 0.9. */
+  /** Whether `offset`, `total` and sorting work. They do not for raw keys. */
   readonly isNumbered: boolean;
   /** Says why `where` or `fields` may not select what was meant, as far as the first and last entries tell. */
   readonly warning?: string;

@@ -2,7 +2,6 @@
 // all nodes have release 0.9.
 import type { RawClient } from '@flotilla/client';
 import { compareKeys, prefixEnd, successorOf } from '@flotilla/region';
-import { hasCode } from '@flotilla/runtime';
 import { orderOfTexts, path } from '@flotilla/transaction';
 import type { DataPage, PairView } from '../api/data.ts';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
@@ -78,19 +77,13 @@ export async function readEntryPage(
       return { pairs, hasMore: behind > 0, isNumbered: true, total: count };
     }
   }
-  const { isNumbered, page } = await read({ offset, total }).then(
-    (found) => ({ page: found, isNumbered: true }),
-    async (error) => {
-      if (needsNumbers || !hasCode(error, 'unsupported')) throw error;
-      return { page: await read({}), isNumbered: false };
-    },
-  );
+  const page = await read({ offset, total });
   const next = cursor?.isBefore ? cursor.place : page.beyond;
   return {
     ...placed(page.pairs, cursor, page.beyond),
     ...(next !== undefined && { last: [next] }),
     ...(page.total !== undefined && { total: page.total }),
-    isNumbered,
+    isNumbered: true,
   };
 }
 

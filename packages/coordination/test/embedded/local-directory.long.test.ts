@@ -116,7 +116,7 @@ async function expectMigrated(modRevision: bigint): Promise<void> {
   await using backend = await openEmbeddedCoordination({ dataDirectory });
   expect((await backend.range({ key })).kvs).toMatchObject([{ modRevision }]);
   expect(await backend.put({ key, value: Buffer.from('Aurora') })).toEqual({ revision: modRevision + 1n });
-  expect(JSON.parse(await readFile(inside('FLOTILLA'), 'utf8'))).toMatchObject({ format: 6, isEmbedded: true });
+  expect(JSON.parse(await readFile(inside('FLOTILLA'), 'utf8'))).toMatchObject({ format: 7, isEmbedded: true });
   expect((await readdir(dataDirectory)).filter((name) => /^(raft|COORDINATION)/.test(name))).toEqual([]);
 }
 

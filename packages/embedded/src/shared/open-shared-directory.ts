@@ -25,7 +25,7 @@ export interface OpenedDirectory {
  *
  * @throws {EngineError} with code `engineLocked` if the directory stays with a process that does not share it.
  * @throws {ClientError} `deadlineExceeded` if this process may not hold the directory and no other does; `cancelled`.
- * @throws {UnsupportedFeatureError} if the holder runs a release before 0.8.
+ * @throws {UnsupportedFeatureError} if the holder runs a release before 0.9.
  */
 export async function openSharedDirectory(path: string, options: SharingOptions): Promise<OpenedDirectory> {
   // A takeover has to find the same directory, though the working directory or a link may have changed by then.

@@ -36,9 +36,9 @@ export type Question =
 export interface Greeting {
   /** Whether the client would take over from a stand-in. */
   readonly mayHold: boolean;
-  /** The binary version of the client. A process of release 0.8 does not say. */
+  /** The binary version of the client. A process of a release before 0.9 does not say, and is refused. */
   readonly version?: number | undefined;
-  /** Who the client is. A process of a release before 0.8 does not say. */
+  /** Who the client is. */
   readonly client?: ClientInfo | undefined;
 }
 

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { LocalStream } from '@flotilla/client';
 import { asBuffer } from '@flotilla/protocol';
 import { boundedClient, unknownClient } from '@flotilla/runtime';
-import { olderClientRefusal } from '@flotilla/scheduler-client';
+import { currentVersion, olderClientRefusal } from '@flotilla/scheduler-client';
 import type { DirectoryTransport } from './directory-transport.ts';
 import { type Greeting, type Identity, methodAt, type Pulled, type Question } from './question.ts';
 import { withWait } from './waited-answer.ts';
@@ -46,9 +46,10 @@ export class ServedClient {
     return this.#holder.welcome(greeting);
   }
 
-  /** Whether the client is of release 0.8, and would take the directory over. */
+  /** Whether the client is of the previous release, and would take the directory over. */
   get isEarlierPeer(): boolean {
-    return this.#greeting?.mayHold === true && this.#greeting.version === undefined;
+    const { mayHold = false, version = currentVersion } = this.#greeting ?? {};
+    return mayHold && version < currentVersion;
   }
 
   cutOff(): void {
@@ -57,7 +58,7 @@ export class ServedClient {
 
   async answer(question: Question): Promise<unknown> {
     // A client that is refused at its greeting would only search on.
-    if (this.#greeting?.version === undefined && this.#greeting?.client === undefined)
+    if (this.#greeting?.version === undefined)
       throw Object.assign(new Error(olderClientRefusal), { code: 'invalidArgument' });
     switch (question.type) {
       case 'scheduler':

@@ -41,7 +41,7 @@ export class ServerTransport implements Holder {
    * A holder with `onRelief` is a stand-in: it serves no process that may hold the directory itself, and calls `onRelief` when one comes.
    * `prepare` runs before anything is served or collected, and closes the database if it fails.
    *
-   * A directory of release 0.8 keeps its format while a program of that release may have to hold it: under a stand-in, and after a takeover
+   * A directory of release 0.9 keeps its format while a program of that release may have to hold it: under a stand-in, and after a takeover
    * until all peers are upgraded.
    *
    * @throws {EngineError} with code `engineLocked` while another process has the directory.

@@ -17,20 +17,16 @@ import { assert } from '@flotilla/runtime';
 
 /** The versions that may meet in one cluster, in rising order, each with the format of its data directories. */
 const versions = [
-  { version: 8, directoryFormat: 5 },
   { version: 9, directoryFormat: 6 },
+  { version: 10, directoryFormat: 7 },
 ] as const;
 
 /** The first cluster version that allows each feature. */
 const firstVersions = {
   /** A leader evaluates conditions and totals by the present rules of comparison. An earlier store would give other results. */
-  comparisons: 9,
+  comparisons: 10,
   /** The rows of an index have the present format. An earlier store would write and check other rows. */
-  indexRows: 9,
-  /** A leader orders the rows of a page or an aggregate. An earlier store would ignore the order. */
-  orderedScans: 9,
-  /** Values may hold objects of `Temporal`. An earlier store cannot read those. */
-  temporalValues: 9,
+  indexRows: 10,
 } as const;
 
 /** Something that a cluster may use only from some version on. */

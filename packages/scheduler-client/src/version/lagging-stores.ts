@@ -49,8 +49,6 @@ export function laggingStores(stores: readonly metapb.Store[], version: number):
 const featureTexts: Record<ClusterFeature, string> = {
   comparisons: 'conditions and totals by the present rules of comparison',
   indexRows: 'indexes with a part of the key, a name that holds a dot, or a Temporal value in their condition',
-  orderedScans: 'orderBy, offset, total and the limit of groups',
-  temporalValues: 'writes of Temporal values',
 };
 
 /** Says why a cluster does not allow a feature, from the scheduler's list of stores. */

@@ -79,7 +79,7 @@ function totalsOf(items: readonly Item[]) {
 }
 
 /** Draws a range and a condition, and compares every call with the model. */
-async function compare(random: Random, view: CollectionView<Item>, model: Model, hasOrders: boolean): Promise<void> {
+async function compare(random: Random, view: CollectionView<Item>, model: Model): Promise<void> {
   const [where, isWanted] = drawWhere(random);
   const all = [...model].sort(([left], [right]) => (left < right ? -1 : 1));
   const [start, owner, tag] = [keyOf(random.integer(0, 60)), random.integer(0, 3), pick(random, names)];
@@ -128,12 +128,6 @@ async function compare(random: Random, view: CollectionView<Item>, model: Model,
     ...totalsOf(items.filter(({ name = null }) => name === group)),
   }));
   expect(await target.aggregate({ ...asked, groupBy: 'name' })).toEqual(groups.filter(({ count }) => count > 0));
-  if (!hasOrders) {
-    for (const option of [{ orderBy: { n: 'asc' } }, { offset: 1 }, { total: true }] as const)
-      await expect(target.page({ ...range, ...option })).rejects.toMatchObject({ code: 'unsupported' });
-    await expect(target.aggregate({ ...range, groupBy: 'n', limit: 1 })).rejects.toMatchObject({ code: 'unsupported' });
-    return;
-  }
 
   const [total, sign] = [pick(random, ['count', 'sum', 'min', 'max'] as const), pick(random, [1, -1])];
   const best = groups.filter(({ count }) => count > 0).sort((a, b) => sign * order(a[total], b[total]));
@@ -233,9 +227,9 @@ async function filled(cluster: TestCluster, random: Random, size: number, plan: 
 }
 
 test.each([
-  { seed: 1, size: 90, rounds: 4, version: 9 },
-  { seed: 2, size: 90, rounds: 3, version: 8 },
-  { seed: 3, size: 1_500, rounds: 1, version: 9 },
+  { seed: 1, size: 90, rounds: 4, version: 10 },
+  { seed: 2, size: 90, rounds: 3, version: 9 },
+  { seed: 3, size: 1_500, rounds: 1, version: 10 },
 ])(
   'conditions and totals follow a model ($size entries, cluster version $version)',
   async ({ rounds, seed, size, version }) => {
@@ -250,7 +244,7 @@ test.each([
     const run = async () => {
       expect(await items.by('owner').count()).toBe(model.size);
       for (let round = 0; round < rounds; round += 1) {
-        await compare(random, items as unknown as CollectionView<Item>, model, version >= 9);
+        await compare(random, items as unknown as CollectionView<Item>, model);
         const [snapshot, before] = [await db.snapshot(), new Map(model)];
         const tx = await db.begin();
         // Totals take few own writes and many in different ways.
@@ -263,10 +257,10 @@ test.each([
             if (deletes) model.delete(key);
             else model.set(key, item);
           }
-          await compare(random, tx.in(items), model, version >= 9);
+          await compare(random, tx.in(items), model);
         }
         await tx.commit();
-        await compare(random, snapshot.in(items), before, version >= 9);
+        await compare(random, snapshot.in(items), before);
       }
     };
     await cluster.run(run());
@@ -315,9 +309,9 @@ test('only the matching entries or the totals leave a store, and a count by an i
   await cluster.run(run());
 });
 
-test('while a node is of release 0.8, no store is asked to compare, and the results are the same', async () => {
+test('while a node is of release 0.9, no store is asked to compare, and the results are the same', async () => {
   await using cluster = await TestCluster.start(1);
-  const stores = cluster.scheduler.getAllStores().map((store) => ({ ...store, binaryVersion: 8, readyVersion: 8 }));
+  const stores = cluster.scheduler.getAllStores().map((store) => ({ ...store, binaryVersion: 9, readyVersion: 9 }));
   Object.assign(cluster.scheduler, { getAllStores: () => stores });
   const traffic = new Traffic();
   const { items } = await filled(cluster, createSeededRandom(1), 0, traffic);
