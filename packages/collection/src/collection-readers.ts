@@ -4,16 +4,16 @@ import { observed, observeMethods, subjectOf } from '@flotilla/client';
 import { optionsFlawOf, type Runtime } from '@flotilla/runtime';
 import type { FenceHolder, SnapshotReader, SnapshotUse } from '@flotilla/txn-client';
 import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
-import { invalid, shown } from './call-options.ts';
+import { invalid } from './call-options.ts';
 import type { CollectionBase } from './collection-calls.ts';
 import { CollectionView, TransactionCollection } from './collection-view.ts';
 import { type Home, shapeOf, uniquenessOf } from './entries/collection-home.ts';
 import type { Entry } from './entries/entry.ts';
+import { outsideClosures } from './entries/running-closures.ts';
 import { writeFencesOf } from './entries/write-fence.ts';
 import type { DeclaredView, Declaring } from './indexes/declared-indexes.ts';
 import { keyCalls, keyReads } from './observed-calls.ts';
 import { PendingUpdates } from './pending-updates.ts';
-import { outsideClosures } from './running-closures.ts';
 
 /**
  * A collection with declared indexes, as `in` takes it. It has all names of `CollectionBase`, so that a program's own `in` for collections fits.
@@ -138,8 +138,7 @@ export class DatabaseTransaction<Data> extends ClientTransaction<Data> implement
   }
 
   outside<Result>(work: () => Result): Result {
-    if (typeof work === 'function') return outsideClosures(work, this.#home);
-    throw invalid(`outside: expected a function, as in tx.outside(() => audit.add(record)), got ${shown(work)}`);
+    return outsideClosures(work, this.#home);
   }
 
   /** Counts from 0. With the start timestamp, the number names something that this transaction makes. */

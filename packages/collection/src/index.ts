@@ -33,6 +33,13 @@ export { type KeyPage, readKeyPage } from './entries/key-page.ts';
 export type { EntryRange, KeyRange } from './entries/key-range.ts';
 export type { AddOptions } from './entries/new-key.ts';
 export type { Page, PageOptions } from './entries/pager.ts';
+export {
+  outside,
+  outsideClosures,
+  refusalInClosure,
+  refuseInClosures,
+  runAsClosure,
+} from './entries/running-closures.ts';
 export { UpdateLines } from './entries/update-lines.ts';
 export { parseVersion, versionBehind } from './entries/version.ts';
 export { type ExpiryOptions, leastUnixMs } from './entries/write-expiry.ts';
@@ -104,7 +111,6 @@ export {
 } from './rows/operators.ts';
 export { path } from './rows/path.ts';
 export type { GroupBy, Where } from './rows/where-calls.ts';
-export { outsideClosures, refusalInClosure, refuseInClosures, runAsClosure } from './running-closures.ts';
 export { shellWord } from './shell-word.ts';
 export { withTemporalTexts } from './temporal-parts.ts';
 export {

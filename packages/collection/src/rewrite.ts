@@ -8,8 +8,10 @@ import { compareKeys, rewriteKey, successorOf } from '@flotilla/region';
 import { type BytePair, CallTime, type EntryAccess, TransactionError, type WriteBuffer } from '@flotilla/txn-client';
 import { contentOf, entryValue } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown, shownKind } from './call-options.ts';
+import type { CollectionDependencies } from './collection-dependencies.ts';
 import type { CollectionShape } from './entries/collection-shape.ts';
 import { deleteEntry, isCollapsed, rethrowFor } from './entries/entry-change.ts';
+import { runAsClosure } from './entries/running-closures.ts';
 import { withExpiry } from './entries/write-expiry.ts';
 import type { IndexWorkOptions } from './indexes/index-calls.ts';
 import type { IndexDependencies } from './indexes/index-dependencies.ts';
@@ -45,7 +47,7 @@ const maxFailures = 3;
 
 /** See `KeylessWrites.rewrite`. `checkWrites` may refuse a rewrite that has work left. */
 export async function rewriteEntries<Value, Key>(
-  deps: IndexDependencies,
+  deps: CollectionDependencies,
   shape: CollectionShape<Value, Key>,
   name: string,
   change: (value: Value, key: Key) => unknown,
@@ -60,7 +62,8 @@ export async function rewriteEntries<Value, Key>(
   bytesOfText('name', name);
   if (typeof change !== 'function') throw invalid(`rewrite: expected a function, got ${shown(change)}`);
   const options = checkOptions('rewrite', given, workOptions);
-  return new Rewrite(deps, shape, name, change, options).run(checkWrites);
+  const guarded = (value: Value, key: Key) => runAsClosure(deps.home, 'rewrite', () => change(value, key));
+  return new Rewrite(deps, shape, name, guarded, options).run(checkWrites);
 }
 
 class Rewrite<Value, Key> {

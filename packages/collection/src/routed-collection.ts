@@ -40,6 +40,7 @@ import { readEntryNearby } from './entries/nearby-reads.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
 import { failingWith } from './entries/prepared-items.ts';
+import { refuseInClosures } from './entries/running-closures.ts';
 import { freshReader, withinTime } from './entries/timed-call.ts';
 import { formatVersion, looksLikeVersion } from './entries/version.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
@@ -60,7 +61,6 @@ import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewri
 import { aggregateOptions } from './rows/aggregation.ts';
 import { isListing, Listing, listingOptions } from './rows/listing.ts';
 import { whereOption } from './rows/where.ts';
-import { refuseInClosures } from './running-closures.ts';
 import { SingleWrites } from './single-writes.ts';
 import type { ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';
 import { watchOf } from './watch/watch-wording.ts';
@@ -253,7 +253,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     try {
       const options = checkOptions('update', given, known.update);
       const storedKey = this.#shape.storedKey(key);
-      const update = updating(this.#shape, storedKey, change, expiryOfWrite('update', options));
+      const update = updating(this.#shape, storedKey, change, expiryOfWrite('update', options), this.#deps.home);
       return this.#writes
         .change(storedKey, update, options)
         .then(({ value }) => (value && this.#shape.decode(storedKey, value)) as Result);

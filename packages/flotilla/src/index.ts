@@ -89,6 +89,7 @@ export {
   type Operator,
   type OrderBy,
   oneOf,
+  outside,
   type Page,
   type PageOptions,
   type Patch,

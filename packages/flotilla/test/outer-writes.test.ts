@@ -1,7 +1,7 @@
 // A write that passes a running closure's transaction by would outlast a rollback, and be repeated with each run.
 import { cp } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
-import { connect, type Database, open } from '../src/index.ts';
+import { connect, type Database, open, outside } from '../src/index.ts';
 import { closedAfterTest, databases, startNode, temporaryDirectory } from './databases.ts';
 
 const refusal = (advice: string) => ({
@@ -122,7 +122,9 @@ test('others write while a closure runs: callers, a worker that it has started, 
   const others = running.promise.then(() =>
     Promise.all([
       jobs.add('job'),
-      ...Array.from({ length: 200 }, (_, at) => items.update(`other ${at}`, () => items.increment('count'))),
+      ...Array.from({ length: 200 }, (_, at) =>
+        items.update(`other ${at}`, () => 1).then(() => items.increment('count')),
+      ),
     ]),
   );
   await db.transaction(async () => {
@@ -168,4 +170,48 @@ test('a second connection to the cluster is the same database', async () => {
   await using db = await connect(scheduler);
   await using second = await connect(scheduler);
   await db.transaction(() => expect(second.collection('items').put('a', 1)).rejects.toMatchObject(refusal('put')));
+});
+
+test.each(['update', 'rewrite'] as const)('the function of %s writes only in outside', async (call) => {
+  await using db = await open();
+  const [orders, items] = [db.collection<number>('orders'), db.collection<{ n: number }>('items')];
+  await Promise.all([orders.put('a', 1), items.createIndex('n', { on: 'n' })]);
+  let names = 0;
+  const run = (change: () => number | PromiseLike<number>) =>
+    call === 'update' ? orders.update('a', change as () => number) : orders.rewrite(`step ${names++}`, change);
+  const refused = {
+    code: 'invalidArgument',
+    message: expect.stringMatching(`inside the function of ${call}.*outside`),
+  };
+
+  await run(async () => {
+    for (const [, write] of writesOf(db)) await expect(write(), String(write)).rejects.toMatchObject(refused);
+    await outside(() => items.put('meant', { n: 1 }));
+    return 2;
+  });
+  // A thenable that begins its work late, as a query builder does.
+  // biome-ignore lint/suspicious/noThenProperty: that is the case under test
+  const lazy = { then: (...ends: []) => items.put('lazy', { n: 1 }).then(...ends) } as never;
+  await expect(run(() => lazy)).rejects.toMatchObject(refused);
+
+  const ended = Promise.withResolvers<void>();
+  const writes: Promise<unknown>[] = [];
+  await run(() => {
+    writes.push(expect(items.put('at once', { n: 1 })).rejects.toMatchObject(refused));
+    writes.push(ended.promise.then(() => items.put('afterwards', { n: 1 })));
+    return 3;
+  });
+  ended.resolve();
+  await Promise.all(writes);
+  expect([await orders.get('a'), await Array.fromAsync(items.keys())]).toEqual([3, ['afterwards', 'meant']]);
+});
+
+test('outside needs no tx, and leaves the transactions of all databases', async () => {
+  await using db = await open();
+  await using other = await open();
+  await db.transaction(() =>
+    other.transaction(() => outside(() => Promise.all([db.put('raw', 'one'), other.put('raw', 'two')]))),
+  );
+  expect([await db.get('raw'), await other.get('raw'), outside(() => 7)]).toEqual(['one', 'two', 7]);
+  expect(() => outside(Promise.resolve() as never)).toThrow('outside: expected a function');
 });

@@ -93,6 +93,7 @@ export {
   type OrderBy,
   oneOf,
   orderOfTexts,
+  outside,
   outsideClosures,
   type Page,
   type PageOptions,

@@ -256,7 +256,7 @@ export class TransactionRunner<Data> {
         currentCall()?.noteRun();
         retries.noteBegun(tx.snapshotVersion as bigint);
         try {
-          const result = await (isOfProgram ? runAsClosure(this.home, () => body(tx)) : body(tx));
+          const result = await (isOfProgram ? runAsClosure(this.home, 'transaction', () => body(tx)) : body(tx));
           await tx.commit();
           return result;
         } catch (error) {

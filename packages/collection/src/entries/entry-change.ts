@@ -6,8 +6,10 @@ import { type BytePair, TransactionError } from '@flotilla/txn-client';
 import { contentOf, incremented } from '@flotilla/txn-format';
 import { invalid, shown, shownKind } from '../call-options.ts';
 import { isSameValue } from '../temporal-parts.ts';
+import type { Home } from './collection-home.ts';
 import type { CollectionShape } from './collection-shape.ts';
 import { type Increment, placeOf, refusalError } from './increment-bounds.ts';
+import { runAsClosure } from './running-closures.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
 /**
@@ -22,18 +24,23 @@ export type Updated<Next> = Next extends symbol ? undefined : Next;
 /** Makes a key's next stored value from its present entry; `undefined` deletes the key. It may be called several times. */
 export type EntryChange = (present: BytePair | undefined) => Promise<Uint8Array | undefined> | Uint8Array | undefined;
 
-/** The change of `update`. @throws {TransactionError} with code `invalidArgument` for what is no function. */
+/**
+ * The change of `update`. `guarded` is the database whose writes are refused inside `change`; a transaction has its own guard, and gives none.
+ *
+ * @throws {TransactionError} with code `invalidArgument` for what is no function.
+ */
 export function updating<Value, Key>(
   shape: CollectionShape<Value, Key>,
   key: Uint8Array,
   change: (value: Value | undefined) => unknown,
   expiry: WriteExpiry,
+  guarded?: Home,
 ): EntryChange {
   if (typeof change !== 'function') throw invalid(`update: expected a function, got ${shown(change)}`);
   return async (present) => {
     const given = present && shape.decode(key, present.value);
     const handed = shape.objectsOf(given);
-    const next = await change(given);
+    const next = await (guarded ? runAsClosure(guarded, 'update', () => change(given)) : change(given));
     if (next === deleteEntry || (next === undefined && present === undefined)) return undefined;
     if (next === undefined) {
       const advice = "return the new value, or deleteEntry (which 'flotilla' exports) to delete the entry";

@@ -16,8 +16,8 @@ import {
 } from '../call-options.ts';
 import type { Home } from '../entries/collection-home.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
+import { refuseInClosures } from '../entries/running-closures.ts';
 import { indexWrites } from '../observed-calls.ts';
-import { refuseInClosures } from '../running-closures.ts';
 import { checkClearRange } from './clear-range.ts';
 import { Clearing, clearSelectorOf } from './clearing.ts';
 import { isAnsweredIn, rowsOfEntries } from './former-rows.ts';

@@ -1,5 +1,5 @@
 import { TestCluster } from '@flotilla/test-harness';
-import { createTransactionClient, type TransactionClient, type TransactionError } from '@flotilla/transaction';
+import { createTransactionClient, outside, type TransactionClient, type TransactionError } from '@flotilla/transaction';
 import { expect, test, vi } from 'vitest';
 import { intercepting, lostAnswer } from './faulty-channels.ts';
 
@@ -130,7 +130,7 @@ test('a call that keeps losing to other writers ends as a conflict', async () =>
     return -(await ships.increment(key));
   };
   const calls: Calls = {
-    update: (_db, limit) => ships.update('Fram', () => overtaken('Fram'), limit),
+    update: (_db, limit) => ships.update('Fram', () => outside(() => overtaken('Fram')), limit),
     transaction: (_db, limit) =>
       db.transaction(async (tx) => tx.in(ships).put('Maud', await tx.outside(() => overtaken('Maud'))), limit),
   };
