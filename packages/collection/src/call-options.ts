@@ -3,6 +3,7 @@ import {
   asMilliseconds,
   inMilliseconds,
   isAbortSignal,
+  isSetToUndefined,
   type KnownOptions,
   type Milliseconds,
   optionsFlawOf,
@@ -80,6 +81,10 @@ export function checkOptions<Options>(call: string, options: Options, known: obj
   if (options === undefined) return options;
   const flaw = optionsFlawOf(options, known);
   if (flaw !== undefined) throw invalid(`${call}: ${flaw}`);
+  if (isSetToUndefined(options as object, 'ifVersion')) {
+    const advice = 'write entry?.version ?? null for a key that may be absent, or leave ifVersion out';
+    throw invalid(`${call}: ifVersion is undefined, and would let the write succeed whatever the key holds; ${advice}`);
+  }
   return checkedLimits(options);
 }
 

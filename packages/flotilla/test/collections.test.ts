@@ -92,7 +92,7 @@ test('concurrent writes all count, and each has a version of its own from which 
     seen.push(version);
   }
   expect(seen).toEqual(versions.slice(10));
-  await expect(hits.put('a', 0, { ifVersion: versions[0] })).rejects.toBeInstanceOf(ConditionError);
+  await expect(hits.put('a', 0, { ifVersion: versions[0] as string })).rejects.toBeInstanceOf(ConditionError);
 });
 
 test('other scans never meet a collection, in either direction', async () => {
@@ -192,4 +192,23 @@ test('an error shows a key of bytes as the text or the tuple that it is', async 
   const asBytes = db.collection('by bytes', { keys: 'bytes' });
   await expect(asBytes.get(Buffer.from('ada'))).rejects.toThrow("key 'ada' of collection");
   await expect(all(asBytes.scan())).rejects.toThrow("key [ 'eu', 7 ] of collection");
+});
+
+test('ifVersion: undefined is refused, since it would switch the condition off', async () => {
+  const hits = db.collection<number>('conditions');
+  await hits.put('a', 1);
+  const condition = { ifVersion: (await hits.getEntry('b'))?.version } as never as object;
+  for (const write of [
+    () => hits.put('a', 2, condition),
+    () => hits.put('a', 2, { ...condition, keepTtl: true }),
+    () => hits.delete('a', condition),
+    () => hits.batch([{ type: 'put', key: 'a', value: 2, ...condition }]),
+    () => hits.batch([{ type: 'delete', key: 'a', ...condition }]),
+  ]) {
+    await expect(write()).rejects.toMatchObject({
+      code: 'invalidArgument',
+      message: expect.stringMatching(/ifVersion is undefined.*\?\? null/),
+    });
+  }
+  expect(await hits.get('a')).toBe(1);
 });

@@ -52,6 +52,7 @@ export { nearestName } from './nearest-name.ts';
 export { notLoadedError } from './not-loaded-error.ts';
 export { firstAborted, isUsableSignal, joinAbort, onceAborted, untilAborted, whenAborted } from './once-aborted.ts';
 export {
+  isSetToUndefined,
   type KnownOptions,
   type OptionAdvice,
   type OptionCheck,

@@ -33,13 +33,18 @@ export function optionsFlawOf(options: unknown, known: object, advice?: OptionAd
   return undefined;
 }
 
+/** Whether options have a name with the value `undefined`, as from an unset variable. That must not turn a protection off. */
+export function isSetToUndefined(options: object, name: string): boolean {
+  return name in options && Reflect.get(options, name) === undefined;
+}
+
 /**
  * As `optionsFlawOf`, for the bounds of a range. A `prefix` that is missing by mistake would select everybody's keys, and so is a flaw too.
  */
 export function rangeFlawOf(range: unknown, known: object): string | undefined {
   const hasPrefix = Object.hasOwn(known, 'prefix');
   if (isPlainObject(range)) {
-    if (hasPrefix && 'prefix' in range && range['prefix'] === undefined)
+    if (hasPrefix && isSetToUndefined(range, 'prefix'))
       return 'prefix is undefined, and would select every key; leave prefix out if that is meant';
   } else if (hasPrefix && typeof range === 'string') {
     return `expected an object of options, got ${described(range)}; write { prefix: ${described(range)} }`;

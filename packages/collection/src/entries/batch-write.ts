@@ -2,8 +2,8 @@ import type { ExpiryOptions } from './write-expiry.ts';
 
 /** A condition for a write. */
 export interface Condition {
-  /** The version that the key must have; `null` if the key must be absent. */
-  readonly ifVersion?: string | null | undefined;
+  /** The version that the key must have; `null` if the key must be absent. `undefined` is refused. */
+  readonly ifVersion?: string | null;
 }
 
 /** One write of a batch. */

@@ -58,7 +58,7 @@ test.each(process.env['FLOTILLA_SOAK'] === '0' ? [1] : [1, 2, 3])(
           await expect(put).rejects.toMatchObject({ code: 'conflict', entry: { value: old.value } });
         else await put.then(() => model.set(key, { value: step, step: until }));
       } else if (dice < 7) {
-        await items.delete(key, { ifVersion: (await items.getEntry(key))?.version });
+        await items.delete(key, { ifVersion: (await items.getEntry(key))?.version ?? null });
         model.delete(key);
       } else if (dice < 9) {
         expect(await items.increment(key, 2, { ttlMs })).toBe((old?.value ?? 0) + 2);
