@@ -288,8 +288,8 @@ test('paths and values are checked by the compiler, and collections still fit th
     view.keys({ where: { status: new Date() } }),
     // @ts-expect-error: no such path
     orders.aggregate({ sum: path('buyer.joined') }),
-    // @ts-expect-error: an entry is in one group
-    orders.aggregate({ groupBy: 'lines.sku' }),
+    // @ts-expect-error: the elements are objects
+    orders.aggregate({ groupBy: 'lines' }),
     // @ts-expect-error: the elements are strings
     view.by('status').page({ where: { tags: has(1) } }),
     // @ts-expect-error: no number

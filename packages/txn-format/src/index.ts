@@ -183,5 +183,5 @@ export {
   temporalNames,
 } from './values/kind.ts';
 export { compareValues, identityOf, nanosecondsOf } from './values/order.ts';
-export { fieldAt, isFieldPath, isRecord, namesOf, pathOf } from './values/path.ts';
+export { fieldAt, hasParts, isFieldPath, isRecord, namesOf, pathOf } from './values/path.ts';
 export { compareTimes, hasOrdinaryYear, type Time, timeOfField, timeOfLimit } from './values/time.ts';

@@ -17,8 +17,8 @@ const seeded = { seed: 117, numRuns: 60 };
 type Entry = { a: number; b: number; n: number; store: number };
 
 /** Stores 1 and 2 answer over the wire, and the client adds the entries of store 0 itself. */
-function gathered(spec: TotalsSpec, all: readonly Entry[], termOf: (n: number) => unknown = Number, sent = spec) {
-  const stores = [new Totals(spec), ...[1, 2].map(() => new Totals(decodeTotalsSpec(encodeTotalsSpec(sent))))];
+function gathered(spec: TotalsSpec, all: readonly Entry[], termOf: (n: number) => unknown = Number) {
+  const stores = [new Totals(spec), ...[1, 2].map(() => new Totals(decodeTotalsSpec(encodeTotalsSpec(spec))))];
   for (const [at, { a, b, n, store }] of all.entries())
     stores[store]?.addDecoded(Buffer.from(keyOf(at), 'latin1'), { a: ascending[a], b: ascending[b], n: termOf(n) });
   const [client, ...others] = stores as [Totals, ...Totals[]];
@@ -57,38 +57,26 @@ test('the best rows are the first of a plain sort, from any place and in both di
   await fc.assert(property, seeded);
 });
 
-test('the best groups are the first of a plain sort, also from the answers of release 0.8', async () => {
+test('the best groups are the first of a plain sort', async () => {
   const terms = fc.constantFrom<(n: number) => number | bigint>(Number, BigInt, (n) => n / 4);
-  const property = fc.property(
-    entries,
-    terms,
-    fc.integer({ min: 1, max: 40 }),
-    fc.boolean(),
-    (all, termOf, limit, isOld) => {
-      const groupBy = [
-        { by: 'value', of: 'a' },
-        { by: 'value', of: 'b' },
-      ] as const;
-      const spec = { ...countOnly, sum: ['n'], groupBy };
-      const totals = gathered(spec, all, termOf, isOld ? { ...spec, maxGroups: undefined } : spec);
-      const wanted = [...Map.groupBy(all, ({ a, b }) => 100 * a + b)]
-        .map(([name, members]) => ({ name, count: members.length, sum: members.reduce((sum, { n }) => sum + n, 0) }))
-        .sort((x, y) => y.sum - x.sum || x.name - y.name)
-        .map(({ count, name, sum }) => ({
-          group: [ascending[Math.floor(name / 100)], ascending[name % 100]],
-          count,
-          sum: [termOf(sum)],
-          min: [],
-          max: [],
-        }));
-      expect(totals.groups([{ of: 'sum', at: 0, isDescending: true }], limit)).toEqual(wanted.slice(0, limit));
-    },
-  );
+  const property = fc.property(entries, terms, fc.integer({ min: 1, max: 40 }), (all, termOf, limit) => {
+    const groupBy = [
+      { by: 'value', of: 'a' },
+      { by: 'value', of: 'b' },
+    ] as const;
+    const spec = { ...countOnly, sum: ['n'], groupBy };
+    const totals = gathered(spec, all, termOf);
+    const wanted = [...Map.groupBy(all, ({ a, b }) => 100 * a + b)]
+      .map(([name, members]) => ({ name, count: members.length, sum: members.reduce((sum, { n }) => sum + n, 0) }))
+      .sort((x, y) => y.sum - x.sum || x.name - y.name)
+      .map(({ count, name, sum }) => ({
+        group: [ascending[Math.floor(name / 100)], ascending[name % 100]],
+        count,
+        sum: [termOf(sum)],
+        min: [],
+        max: [],
+      }));
+    expect(totals.groups([{ of: 'sum', at: 0, isDescending: true }], limit)).toEqual(wanted.slice(0, limit));
+  });
   await fc.assert(property, seeded);
-});
-
-test('the answer of a store that has ignored the order is refused', () => {
-  const best = { orderBy: [{ path: 'a', isDescending: false }], isReverse: false, keep: 1 };
-  const ofOldStore = new Totals({ ...countOnly, maxGroups: undefined }).encode();
-  expect(() => new Totals({ ...countOnly, best }).merge(ofOldStore)).toThrow('malformed');
 });

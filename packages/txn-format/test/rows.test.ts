@@ -28,12 +28,6 @@ test('a stored value that is neither JSON nor structured meets no condition', ()
   ]);
 });
 
-test('a store takes the conditions and totals of release 0.8', () => {
-  const [condition, spec] = [is('a', 1), { sum: ['a'], min: [], max: [], groupBy: [] }];
-  expect(decodeCondition(bytesOf({ op: 'oneOf', path: 'a', fields: [['number', '1']] }))).toEqual(condition);
-  expect(decodeTotalsSpec(bytesOf(spec))).toEqual(spec);
-});
-
 test('a store refuses conditions and specifications that are malformed or too large', () => {
   const deep = Array.from({ length: 16 }).reduce<unknown>((of) => ({ op: 'not', of }), is('a'));
   expect(() => decodeCondition(bytesOf(deep))).toThrow('more than 16 levels');
@@ -84,7 +78,9 @@ test.each([1, 2, 3])('totals are those of a plain model, however the entries are
   const random = createSeededRandom(seed);
   const pick = () => random.integer(0, ascending.length);
   const groupBy = [1, 'kind'].map((of) => ({ by: 'value' as const, of }));
-  const spec: TotalsSpec = decodeTotalsSpec(encodeTotalsSpec({ sum: ['n'], min: ['x'], max: ['x'], groupBy }));
+  const spec: TotalsSpec = decodeTotalsSpec(
+    encodeTotalsSpec({ ...countOnly, sum: ['n'], min: ['x'], max: ['x'], groupBy }),
+  );
   const entries = Array.from({ length: 600 }, () => ({
     part: random.integer(0, 3),
     kind: pick(),

@@ -144,11 +144,11 @@ interface KeyPart {
   readonly keyPart: number;
 }
 
-type TimeSource<Value> = PathTo<Value, TimeObject | number | bigint | string> | KeyPart;
+type TimeSource<Value> = PathTo<Value, TimeObject | number | bigint | string, true> | KeyPart;
 
-/** What the entries of a group share: a field, a part of their tuple key, or the day or month of a time, as `'2024-03-31'` or `'2024-03'`. */
+/** What the entries of a group share: a field or an element of an array, a part of their tuple key, or the day or month of a time, as `'2024-03-31'` or `'2024-03'`. */
 export type GroupBy<Value = unknown> =
-  | PathTo<Value, Comparable>
+  | PathTo<Value, Comparable, true>
   | KeyPart
   | { readonly day: TimeSource<Value>; readonly timeZone: string }
   | { readonly month: TimeSource<Value>; readonly timeZone: string };
@@ -172,7 +172,11 @@ type Extremes<Value, Paths> = Paths extends readonly (infer Path extends string)
 type KeyPartOf<Key, At> = Key extends readonly unknown[] ? (At extends keyof Key ? Key[At] : TuplePart) : TuplePart;
 
 type GroupPart<Value, Key, By> =
-  | (By extends string ? PartAt<Value, By> : By extends KeyPart ? NonNullable<KeyPartOf<Key, By['keyPart']>> : string)
+  | (By extends string
+      ? ElementPartAt<Value, By>
+      : By extends KeyPart
+        ? NonNullable<KeyPartOf<Key, By['keyPart']>>
+        : string)
   | null;
 
 type GroupOf<Value, Key, By> = By extends readonly unknown[]

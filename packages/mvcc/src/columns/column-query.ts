@@ -1,7 +1,7 @@
 import { assert } from '@flotilla/runtime';
-import type { PushdownSelection } from '@flotilla/txn-format';
+import { hasParts, type PushdownSelection } from '@flotilla/txn-format';
 import type { Chunk } from './chunk.ts';
-import type { Column } from './column.ts';
+import { type Column, withUnusualCells } from './column.ts';
 import { type ColumnFilter, columnFilterOf, type UseColumn } from './column-filter.ts';
 import { type ColumnSource, nameOfSource } from './column-source.ts';
 import { type ColumnAdder, columnAdderOf } from './column-totals.ts';
@@ -19,6 +19,8 @@ export class ColumnQuery {
   /** `undefined` for a query that returns the matching pairs. */
   readonly add: ColumnAdder | undefined;
   readonly rowsPerStep: number;
+  /** The names of the fields by which the query groups. */
+  readonly #grouped: readonly string[];
 
   constructor({ totals, where }: PushdownSelection) {
     let uses = 0;
@@ -32,6 +34,9 @@ export class ColumnQuery {
     // Even a condition without a path fails for a value that cannot be decoded, which only a column of values tells.
     if (where !== undefined && uses === 0) use({ type: 'field', path: '' });
     this.add = totals && columnAdderOf(totals, use);
+    this.#grouped = (totals?.spec.groupBy ?? []).flatMap(({ by, of }) =>
+      by === 'value' && typeof of === 'string' ? nameOfSource({ type: 'field', path: of }) : [],
+    );
     this.rowsPerStep = Math.ceil(cellsPerStep / Math.max(1, uses));
   }
 
@@ -39,8 +44,11 @@ export class ColumnQuery {
     return this.sources.keys().every((name) => chunk.column(name) !== undefined);
   }
 
+  /** The columns whose unusual cells send a row to the row path. Only a row tells which of its fields belong to an element that it is grouped by. */
   columnsIn(chunk: Chunk): Column[] {
-    return Array.from(this.sources.keys(), (name) => columnOf(chunk, name));
+    return Array.from(this.sources.keys(), (name) =>
+      this.#grouped.includes(name) ? withUnusualCells(columnOf(chunk, name), hasParts) : columnOf(chunk, name),
+    );
   }
 
   /** The sources for chunks that replace these. The query's own come first, so that the longest unused ones are the first to go. */

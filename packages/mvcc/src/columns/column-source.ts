@@ -63,7 +63,13 @@ export class RowReader {
 function cellReaderOf(source: ColumnSource): CellReader {
   if (source.type === 'group') {
     if (groupReaders.size >= maxGroupReaders) groupReaders.clear();
-    return groupReaders.getOrInsertComputed(nameOfSource(source), () => groupReaderOf(source.grouping));
+    return groupReaders.getOrInsertComputed(nameOfSource(source), () => {
+      const groupOf = groupReaderOf(source.grouping);
+      return (key, value) => {
+        const group = groupOf(key, value);
+        return group === undefined ? unusual : group;
+      };
+    });
   }
   const read = valueReaders(source.path);
   return source.type === 'field' ? (_key, value) => read(value) : (_key, value) => asDate(read(value));

@@ -1,4 +1,4 @@
-// Adds rows to totals, one column at a time. The groups, sums and orders are those of the row path, which `Totals.adderOf` feeds row by row.
+// Adds rows to totals, one column at a time. The groups, sums and orders are those of the row path, which `Totals.add` feeds row by row.
 import { type BestRows, compareValues, type Field, fieldOf, sortFieldOf, type Totals } from '@flotilla/txn-format';
 import type { Chunk } from './chunk.ts';
 import { keyOfName } from './chunk-rows.ts';

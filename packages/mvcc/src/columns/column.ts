@@ -54,6 +54,13 @@ export function cellAt({ codes, numbers, values }: Column, slot: number): unknow
   return code === numberCode ? number : new Date(number);
 }
 
+/** A column for reading in which the values of the dictionary that pass a test are unusual too. */
+export function withUnusualCells(column: Column, isUnusual: (value: unknown) => boolean): Column {
+  const { codes, values } = column;
+  if (!values.some(isUnusual)) return column;
+  return { ...column, hasUnusual: true, codes: codes.map((code) => (isUnusual(values[code]) ? unusualCode : code)) };
+}
+
 /** Gives a column room for exactly so many cells. */
 export function resizeColumn(column: Column, slots: number): void {
   column.codes = resized(column.codes, new Uint16Array(slots));

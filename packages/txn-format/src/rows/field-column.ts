@@ -21,7 +21,7 @@ export function cellOf(field: Field): unknown {
   return isPlain(field) ? field : fieldAsJson(field);
 }
 
-/** The inverse of `cellOf`. It also takes what `fieldAsJson` gives. */
+/** The inverse of `cellOf`. */
 export const cellRule: RecordRule<Field> = (json) => (isPlain(json) ? json : fieldRule(json));
 
 /** The bytes of a string or of bytes. Other fields are small, and count as none. */

@@ -134,12 +134,7 @@ export class SumColumn {
     return cells;
   }
 
-  /** The sum of a group as release 0.8 sends it. */
-  state(slot: number): unknown {
-    return this.#exact(slot).state();
-  }
-
-  /** Adds what `cells` or `state` has given. @throws {Error} for anything else. */
+  /** Adds what `cells` has given. @throws {Error} for anything else. */
   merge(slot: number, cell: unknown): void {
     if (Number.isFinite(cell)) this.add(slot, cell as number);
     else if (Array.isArray(cell) && cell.every(Number.isFinite)) for (const part of cell) this.add(slot, part);

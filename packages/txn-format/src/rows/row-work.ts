@@ -16,6 +16,8 @@ export const rowWorkLimits = {
   /** The paths in each of `sum`, `min`, `max` and `orderBy`, and the parts of `groupBy`. */
   paths: 8,
   groups: 10_000,
+  /** The elements of one entry that `groupBy` meets. For several arrays, their combinations. */
+  groupedElements: 100_000,
   totalsBytes: 4 * 1024 * 1024,
   /** The groups among which an `aggregate` with a limit chooses. */
   limitedGroups: 2_000_000,

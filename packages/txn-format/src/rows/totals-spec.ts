@@ -19,8 +19,8 @@ export interface TotalsSpec {
   readonly groupBy: readonly Grouping[];
   /** Asks for the first entries in an order too. */
   readonly best?: Ordering | undefined;
-  /** The most groups that the caller takes. Only a client of release 0.8 leaves this out. */
-  readonly maxGroups?: number | undefined;
+  /** The most groups that the caller takes. */
+  readonly maxGroups: number;
 }
 
 /** Asks for the count alone. */
@@ -46,7 +46,7 @@ const specRule = record<TotalsSpec>({
   max: pathsRule,
   groupBy: list(rowWorkLimits.paths, groupingRule),
   best: optional(orderingRule),
-  maxGroups: optional(also(count, (groups) => groups >= 1 && groups <= rowWorkLimits.limitedGroups)),
+  maxGroups: also(count, (groups) => groups >= 1 && groups <= rowWorkLimits.limitedGroups),
 });
 
 /** The bytes of a specification that keeps the limits. */

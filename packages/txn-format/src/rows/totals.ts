@@ -1,21 +1,22 @@
-// The totals of some entries, and their best rows. Partial totals travel as the JSON of `Columns`. A client of release 0.8 names no
-// `maxGroups`, and gets a list of `GroupState`, which is also what a store of that release answers.
+// The totals of some entries, and their best rows. Partial totals travel as the JSON of `Columns`.
 import { reservedStart } from '@flotilla/region';
 import { contentStartOf } from '../entry-value.ts';
 import { count } from '../record-rules.ts';
 import { shownTransactionalKey } from '../shown-key.ts';
 import { tuplePartsFrom } from '../tuple-part.ts';
 import { comparedContent } from '../values/content.ts';
-import { type Field, fieldAsJson } from '../values/field.ts';
+import type { Field } from '../values/field.ts';
 import { kindOf } from '../values/kind.ts';
 import { compareValues } from '../values/order.ts';
+import { hasParts } from '../values/path.ts';
 import { BestRows } from './best-rows.ts';
 import { Calendar } from './calendar.ts';
 import type { Condition } from './condition.ts';
+import { ElementGroups } from './element-groups.ts';
 import { cellOf, cellRule, fieldOf } from './field-column.ts';
 import { ExtremeColumn, GroupSlots, SumColumn } from './group-columns.ts';
 import { LeastItems } from './least-items.ts';
-import { type FieldReaders, valueMatcherOf, valueReaders } from './matcher.ts';
+import { valueMatcherOf, valueReaders } from './matcher.ts';
 import { decodedJson, encodedJson, RowWorkError, rowWorkLimits } from './row-work.ts';
 import type { Grouping, TotalsSpec } from './totals-spec.ts';
 
@@ -37,7 +38,6 @@ export interface GroupOrder {
 
 type ListName = Exclude<keyof GroupTotals, 'count'>;
 type Cells = readonly unknown[];
-type GroupState = Readonly<Record<ListName, Cells>> & { readonly count: unknown };
 /** Each column has a cell for each group. */
 type Columns = Readonly<Record<ListName, readonly Cells[]>> & { readonly count: Cells; readonly best?: unknown };
 
@@ -53,8 +53,8 @@ const full = { cells: 128 * 1024, bytes: 1024 * 1024 };
  * Counts and adds up entries, in groups, and keeps the best of them. The result depends only on which entries were added, here or to totals
  * that were merged, and not on their order. After an error the totals are of no use.
  *
- * `add` takes a whole entry. A caller that has the fields of its entries, and has checked `where`, uses `adderOf`, or feeds `slotOf`,
- * `addCount`, `sums`, `mins`, `maxes` and `best` itself, as that does.
+ * `add` takes a whole entry. A caller that has the fields of its entries, and has checked `where`, may feed `slotOf`,
+ * `addCount`, `sums`, `mins`, `maxes` and `best` itself, unless a grouping meets an array.
  */
 export class Totals {
   readonly spec: TotalsSpec;
@@ -73,7 +73,6 @@ export class Totals {
   /** Without groupings there is one group from the start. */
   readonly #slots: GroupSlots;
   readonly #counts: number[] = [];
-  readonly #maxGroups: number;
   /** The size of the strings and bytes that the groups hold. */
   #bytes = 0;
 
@@ -96,9 +95,8 @@ export class Totals {
     this.#matches = where && valueMatcherOf(where);
     this.#groupFields = groupBy.map(groupFieldMakerOf);
     this.#slots = new GroupSlots(groupBy.length, hold);
-    this.#maxGroups = spec.maxGroups ?? rowWorkLimits.groups;
     if (groupBy.length === 0) this.slotOf([]);
-    this.#addValue = this.adderOf(valueReaders);
+    this.#addValue = this.#adder();
   }
 
   /** Whether the number of entries that meet the condition is all that is needed, so that `addCount` serves. */
@@ -129,47 +127,50 @@ export class Totals {
     if (this.#matches?.(value) !== false) this.#addValue(key, value);
   }
 
-  /** Makes the function that adds a row which has met the condition. It throws as `add` does. */
-  adderOf<Row>(readerOf: FieldReaders<Row>): RowCall<Row, void> {
+  /** Makes the function that adds an entry which has met the condition. */
+  #adder(): RowCall<unknown, void> {
     const { groupBy, max, min, sum } = this.spec;
-    const sources = groupBy.map((grouping) => sourceReaderOf(grouping, readerOf));
-    const takerOf = (path: string, take: (slot: number, field: unknown, key: Uint8Array) => void) => {
-      const read = readerOf(path);
-      return (slot: number, key: Uint8Array, row: Row): void => {
-        const found = read(row);
-        if (Array.isArray(found)) for (const element of found) take(slot, element, key);
-        else take(slot, found, key);
-      };
-    };
-    const takers = [
-      ...sum.map((path, at) => takerOf(path, (slot, term, key) => this.addTerm(at, slot, term, key))),
-      ...min.map((path, at) => takerOf(path, (slot, field) => this.mins[at]?.add(slot, fieldOf(field)))),
-      ...max.map((path, at) => takerOf(path, (slot, field) => this.maxes[at]?.add(slot, fieldOf(field)))),
-    ];
-    const addToBest = this.best?.adderOf(readerOf);
+    const sources = groupBy.map(sourceReaderOf);
+    const paths = [...sum, ...min, ...max];
+    const readers = paths.map(valueReaders);
+    const extremes = [...this.mins, ...this.maxes];
+    const take = (at: number, slot: number, field: unknown, key: Uint8Array): void =>
+      at < sum.length ? this.addTerm(at, slot, field, key) : extremes[at - sum.length]?.add(slot, fieldOf(field));
     const fields: Field[] = [];
-    return (key, row) => {
-      for (let at = 0; at < sources.length; at += 1) fields[at] = this.groupFieldOf(at, sources[at]?.(key, row));
-      const slot = sources.length === 0 ? 0 : this.slotOf(fields);
-      this.addCount(1, slot);
-      for (const take of takers) take(slot, key, row);
-      addToBest?.(key, row);
+    const slotOf = (found: readonly unknown[]): number => {
+      for (let at = 0; at < found.length; at += 1) fields[at] = this.#groupFields[at]?.(found[at]) ?? null;
+      return found.length === 0 ? 0 : this.slotOf(fields);
     };
-  }
-
-  /** What an entry has for the grouping at this position, given what it has at the grouping's source. */
-  groupFieldOf(at: number, found: unknown): Field {
-    return (this.#groupFields[at] as (found: unknown) => Field)(found);
+    const count = (slot: number): void => this.addCount(1, slot);
+    const elements = new ElementGroups(
+      groupBy.map(({ of }) => (typeof of === 'string' ? of : undefined)),
+      paths,
+    );
+    const addToBest = this.best?.adderOf(valueReaders);
+    const found: unknown[] = [];
+    return (key, value) => {
+      addToBest?.(key, value);
+      for (let at = 0; at < sources.length; at += 1) found[at] = sources[at]?.(key, value);
+      if (found.some(Array.isArray))
+        return elements.add(value, found, { slotOf, count, take: (at, slot, field) => take(at, slot, field, key) });
+      const slot = slotOf(found);
+      count(slot);
+      for (let at = 0; at < readers.length; at += 1) {
+        const field = readers[at]?.(value);
+        if (Array.isArray(field)) for (const element of field) take(at, slot, element, key);
+        else take(at, slot, field, key);
+      }
+    };
   }
 
   /** Finds or makes the group with these fields. Without groupings the only slot is 0. @throws {RowWorkError} at a limit. */
   slotOf(fields: readonly Field[]): number {
     const slot = this.#slots.slotOf(fields);
     if (slot < this.#counts.length) return slot;
-    if (slot >= this.#maxGroups) {
-      const advice = this.#maxGroups < rowWorkLimits.limitedGroups ? 'give a limit, or ' : '';
+    if (slot >= this.spec.maxGroups) {
+      const advice = this.spec.maxGroups < rowWorkLimits.limitedGroups ? 'give a limit, or ' : '';
       throw new RowWorkError(
-        `groupBy: more than ${this.#maxGroups} groups; ${advice}narrow the range or the condition`,
+        `groupBy: more than ${this.spec.maxGroups} groups; ${advice}narrow the range or the condition`,
       );
     }
     this.#counts.push(0);
@@ -191,14 +192,12 @@ export class Totals {
 
   /** What `merge` takes. */
   encode(): Uint8Array {
-    return encodedJson('aggregate', this.spec.maxGroups ? this.#columns() : this.#states(), maxEncodedBytes);
+    return encodedJson('aggregate', this.#columns(), maxEncodedBytes);
   }
 
   /** Adds the totals of other entries, which have the same specification. @throws {RowWorkError} at a limit, and for other bytes. */
   merge(encoded: Uint8Array): void {
-    decodedJson('aggregate', encoded, maxEncodedBytes, (json) =>
-      this.#merge(Array.isArray(json) ? this.#columnsOf(json) : (json as Columns)),
-    );
+    decodedJson('aggregate', encoded, maxEncodedBytes, (json) => this.#merge(json as Columns));
   }
 
   /**
@@ -258,29 +257,6 @@ export class Totals {
     };
   }
 
-  #states(): GroupState[] {
-    return this.#counts.map((entries, slot) => ({
-      group: this.#slots.columns.map((fields) => fieldAsJson(fields[slot] as Field)),
-      count: entries,
-      sum: this.sums.map((column) => column.state(slot)),
-      min: this.mins.map(({ fields }) => fieldAsJson(fields[slot] as Field)),
-      max: this.maxes.map(({ fields }) => fieldAsJson(fields[slot] as Field)),
-    }));
-  }
-
-  #columnsOf(states: readonly GroupState[]): Columns {
-    const { groupBy, max, min, sum } = this.spec;
-    const of = (name: ListName, wanted: Cells) => wanted.map((_, at) => states.map((state) => state[name][at]));
-    const counts = states.map((state) => state.count);
-    return {
-      group: of('group', groupBy),
-      count: counts,
-      sum: of('sum', sum),
-      min: of('min', min),
-      max: of('max', max),
-    };
-  }
-
   /** A cell that is missing breaks its rule. */
   #merge({ best, count: counts, group, max, min, sum }: Columns): void {
     const fields: Field[] = [];
@@ -299,7 +275,7 @@ export class Totals {
 
   #hold(bytes: number): void {
     this.#bytes += bytes;
-    const most = this.#maxGroups > rowWorkLimits.groups ? rowWorkLimits.sortedBytes : rowWorkLimits.totalsBytes;
+    const most = this.spec.maxGroups > rowWorkLimits.groups ? rowWorkLimits.sortedBytes : rowWorkLimits.totalsBytes;
     if (this.#bytes > most)
       throw new RowWorkError(`aggregate: the fields of groupBy, min and max take more than ${most} bytes`);
   }
@@ -312,24 +288,44 @@ function describedTerm(term: unknown): string {
   return `${typeof term === 'object' ? 'an' : 'a'} ${typeof term}, and no number`;
 }
 
-/** Makes the function that gives what a decoded entry has for a grouping. @throws {RowWorkError} for an unknown time zone. */
-export function groupReaderOf(grouping: Grouping): RowCall<unknown, Field> {
-  const read = sourceReaderOf(grouping, valueReaders);
+/**
+ * Makes the function that returns the group of a decoded entry. That returns `undefined` for an entry that only `add` can judge:
+ * one with several groups, or one that is refused if it meets the condition.
+ *
+ * @throws {RowWorkError} for an unknown time zone.
+ */
+export function groupReaderOf(grouping: Grouping): RowCall<unknown, Field | undefined> {
+  const read = sourceReaderOf(grouping);
   const fieldOfFound = groupFieldMakerOf(grouping);
-  return (key, value) => fieldOfFound(read(key, value));
+  return (key, value) => {
+    const found = read(key, value);
+    try {
+      return hasParts(found) ? undefined : fieldOfFound(found);
+    } catch (error) {
+      if (error instanceof RowWorkError) return undefined;
+      throw error;
+    }
+  };
 }
 
-function sourceReaderOf<Row>({ of }: Grouping, readerOf: FieldReaders<Row>): RowCall<Row, unknown> {
+function sourceReaderOf({ of }: Grouping): RowCall<unknown, unknown> {
   if (typeof of === 'number') return (key) => tuplePartsFrom(key, ownKeyStartOf(key))?.[of];
-  const read = readerOf(of);
-  return (_key, row) => read(row);
+  const read = valueReaders(of);
+  return (_key, value) => read(value);
 }
 
 function groupFieldMakerOf(grouping: Grouping): (found: unknown) => Field {
-  if (grouping.by === 'value') return fieldOf;
-  const calendar = new Calendar(grouping.timeZone);
+  const calendar = grouping.by === 'value' ? undefined : new Calendar(grouping.timeZone);
   const length = grouping.by === 'day' ? 'YYYY-MM-DD'.length : 'YYYY-MM'.length;
-  return (found) => calendar.dayOf(found)?.slice(0, length) ?? null;
+  return (found) => {
+    if (hasParts(found)) {
+      const field = grouping.of === '' ? 'the value' : `the field ${JSON.stringify(grouping.of)}`;
+      throw new RowWorkError(
+        `groupBy: ${field} of an entry is an object, or an array in an array; group by a field inside it`,
+      );
+    }
+    return calendar === undefined ? fieldOf(found) : (calendar.dayOf(found)?.slice(0, length) ?? null);
+  };
 }
 
 /** The collection's name ends with the first byte ff behind the reserved ones. */

@@ -1,8 +1,6 @@
 // A path is the names on the way to a field, joined by dots. A name that is empty or holds a dot is written as one more dot and its JSON:
 //
 //   profile.joined      votes.."ada@example.org".count
-//
-// Release 0.8 refuses such a path for its empty name. So no path that a program or an index has had changes its meaning.
 import { types } from 'node:util';
 
 /** The most characters that a path can have. */
@@ -43,16 +41,26 @@ export function fieldAt(value: unknown, names: readonly string[]): unknown {
   let found = value;
   for (let at = 0; at < names.length; at += 1) {
     const name = names[at] as string;
-    if (isList(found) && !position.test(name)) return fieldsInElements(found, names.slice(at));
+    if (isList(found) && !isPosition(name)) return fieldsInElements(found, names.slice(at));
     found = propertyOf(found, name);
   }
   return isList(found) && !Array.isArray(found) ? [...found] : found;
+}
+
+/** Whether a name is a position in an array. */
+export function isPosition(name: string): boolean {
+  return position.test(name);
 }
 
 /** Whether a value is an object of named fields. */
 export function isRecord(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
   return Object.prototype.toString.call(value) === '[object Object]';
+}
+
+/** Whether a value is an array, a Set, a Map or an object of named fields. */
+export function hasParts(value: unknown): boolean {
+  return typeof value === 'object' && (isRecord(value) || isList(value) || types.isMap(value));
 }
 
 function fieldsInElements(list: Iterable<unknown>, names: readonly string[]): unknown[] {
@@ -66,14 +74,14 @@ function fieldsInElements(list: Iterable<unknown>, names: readonly string[]): un
   return fields;
 }
 
-/** Only own properties count, so that no path reaches a prototype. */
-function propertyOf(value: unknown, name: string): unknown {
+/** The property of a value. Only own properties count, so that no path reaches a prototype. */
+export function propertyOf(value: unknown, name: string): unknown {
   const isThere = typeof value === 'object' && value !== null && Object.hasOwn(value, name);
   return isThere ? (value as Readonly<Record<string, unknown>>)[name] : undefined;
 }
 
-/** Asking for a Set is a call into Node.js, which most objects are spared. */
-function isList(value: unknown): value is readonly unknown[] | ReadonlySet<unknown> {
+/** Whether a value is an array or a Set. Asking for a Set is a call into Node.js, which most objects are spared. */
+export function isList(value: unknown): value is readonly unknown[] | ReadonlySet<unknown> {
   if (typeof value !== 'object' || value === null) return false;
   return Array.isArray(value) || (Symbol.iterator in value && types.isSet(value));
 }
