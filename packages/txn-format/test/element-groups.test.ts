@@ -75,7 +75,7 @@ test('the combinations of one entry are limited', () => {
   expect(() => groupsOf([{ a: list, b: list }], ['a', 'b'])).toThrow('over 100000 elements');
 });
 
-test('the groups of lines are those of a plain model', () => {
+test('the groups of lines are those of a plain model', async () => {
   const line = fc.record({ sku: fc.nat(3), cents: fc.nat(999) });
   const order = fc.record({ fee: fc.nat(99), lines: fc.array(line, { minLength: 1, maxLength: 5 }) });
   const total = (terms: number[]) => terms.reduce((sum, term) => sum + term, 0);
@@ -87,5 +87,5 @@ test('the groups of lines are those of a plain model', () => {
     });
     expect(groupsOf(all, ['lines.sku'], ['lines.cents', 'fee'])).toEqual(wanted);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
