@@ -22,7 +22,7 @@ interface Bounds {
   readonly end: Uint8Array;
 }
 
-/** One answer of a region. A page may be short because of its bytes; only an empty one shows that the region has no more. */
+/** One answer of a region. The region has no more if the answer says so or is empty; a page may be short because of its bytes. */
 interface Page {
   readonly pairs: Pair[];
   /** What is left of the range, in bytes that the reader of the pairs cannot change; `undefined` at the end. */
@@ -96,8 +96,8 @@ export async function* scanPages(
 async function firstPage(ask: AskRegion, { start, end }: Bounds): Promise<Page> {
   const { response, region } = await ask(start, () => ({ start, end }));
   const pairs = [...response.kvs];
-  const last = pairs.at(-1);
-  const next = last === undefined ? region.endKey : successorOf(last.key);
+  const last = lastKeyOf(response);
+  const next = last === undefined ? region.endKey : successorOf(last);
   return { pairs, rest: next.length === 0 ? undefined : { start: next, end } };
 }
 
@@ -110,9 +110,14 @@ async function lastPage(ask: AskRegion, { start, end }: Bounds): Promise<Page> {
       continue;
     }
     const pairs = [...response.kvs];
-    const next = pairs.at(-1)?.key ?? region.startKey;
+    const next = lastKeyOf(response) ?? region.startKey;
     return { pairs, rest: next.length === 0 ? undefined : { start, end: copyBytes(next) } };
   }
+}
+
+/** The key behind which the region may have more. */
+function lastKeyOf({ isLast, kvs }: kvrpcpb.RawScanResponse): Uint8Array | undefined {
+  return isLast === true ? undefined : kvs.at(-1)?.key;
 }
 
 function greaterOf(one: Uint8Array, other: Uint8Array): Uint8Array {

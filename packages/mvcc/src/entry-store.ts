@@ -1,4 +1,4 @@
-import { type flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { type flotillapb, kvrpcpb, resumeKeyOf } from '@flotilla/protocol';
 import { CommitReads } from './archive/commit-reads.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
 import type { StoreSweepers } from './entries/store-sweepers.ts';
@@ -8,7 +8,7 @@ import { awaitSchemaVersion } from './indexes/schema-wait.ts';
 import { clearPage } from './page-clear.ts';
 import type { RegionSteps } from './region-steps.ts';
 import type { SnapshotReads } from './snapshot-reads.ts';
-import { countedPerRequest, resumeKeyOf } from './steps/scan.ts';
+import { countedPerRequest } from './steps/scan.ts';
 import type { TransactionCounts } from './transaction-stats.ts';
 import { ChangeReads } from './watch/change-reads.ts';
 import type { FeedUser } from './watch/client-feed.ts';
@@ -65,7 +65,7 @@ export class EntryStore {
     const { pairs, regionError } = scanned;
     const errors = pairs.filter(({ error }) => error !== undefined).flatMap(({ error }) => error ?? []);
     if (regionError !== undefined || errors.length > 0) return create({ regionError, errors });
-    return create({ count: pairs.length, resumeKey: resumeKeyOf(scanned, limit) });
+    return create({ count: pairs.length, resumeKey: resumeKeyOf(scanned) });
   }
 
   clear(request: kvrpcpb.ClearEntriesRequest): Promise<kvrpcpb.ClearEntriesResponse> {

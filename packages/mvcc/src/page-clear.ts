@@ -1,7 +1,7 @@
 // One request of a `clear`. The leader finds a page of entries, and deletes them as it would single ones, with their rows, but in one step.
 // It deletes only what has not changed since the request's version, so that a late copy of the request harms nothing. What it cannot decide
 // alone is left to a transaction of the client.
-import { errorpb, kvrpcpb } from '@flotilla/protocol';
+import { errorpb, kvrpcpb, resumeKeyOf } from '@flotilla/protocol';
 import {
   collectionOfEntry,
   collectionPrefix,
@@ -31,7 +31,7 @@ import { versionInHead } from './records/head-record.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import { distinctKeys } from './request-scope.ts';
 import type { SnapshotReads } from './snapshot-reads.ts';
-import { resumeKeyOf, type Selection, scanRegion } from './steps/scan.ts';
+import { type Selection, scanRegion } from './steps/scan.ts';
 import { type Scanner, scanHere } from './view-scan.ts';
 
 type Request = kvrpcpb.ClearEntriesRequest;
@@ -91,7 +91,7 @@ export async function clearPage(request: Request, parts: ClearParts): Promise<Re
   const errors = scanned.pairs.flatMap(({ error }) => error ?? []);
   if (scanned.regionError !== undefined || errors.length > 0)
     return create({ regionError: scanned.regionError, errors: errors.slice(0, maxKeyErrors) });
-  const resumeKey = resumeKeyOf(scanned, limit);
+  const resumeKey = resumeKeyOf(scanned);
   if (leavesAll) return create({ left: scanned.pairs, resumeKey });
   const judge: Page['judge'] = (_, put) => (put.at <= version ? 'delete' : 'keep');
   return await removeAll(steps, { request, heads, indexes, judge }, entries, resumeKey);

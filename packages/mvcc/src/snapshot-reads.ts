@@ -297,8 +297,8 @@ export class SnapshotReads {
 
   async #isEmpty({ endKey, startKey }: kvrpcpb.ReadRange, context: kvrpcpb.Context, version: bigint): Promise<boolean> {
     const first = { context, startKey, endKey, version, limit: 1, keysOnly: true, mayStop: true };
-    const { isCut, pairs, regionError, resumeKey } = await this.scan(kvrpcpb.ScanRequest.create(first));
-    return regionError === undefined && pairs.length === 0 && !isCut && resumeKey.length === 0;
+    const { isLast, pairs } = await this.scan(kvrpcpb.ScanRequest.create(first));
+    return isLast === true && pairs.length === 0;
   }
 
   #hasExpired(value: Uint8Array, request: kvrpcpb.GetRequest): boolean {

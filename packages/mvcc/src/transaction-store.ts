@@ -353,7 +353,7 @@ export class TransactionStore {
     const convertedUpTo = view.type === 'done' ? this.#steps.knowledge.memory(view.value).conversion.upTo : undefined;
     if (view.type === 'done' && this.#garbageCollector.isClean(view.value)) {
       this.#steps.hits.cleanRegions += 1;
-      return kvrpcpb.ScanLocksResponse.create({ isClean: true, convertedUpTo });
+      return kvrpcpb.ScanLocksResponse.create({ isClean: true, isLast: true, convertedUpTo });
     }
     const maxRecords = request.mayStop === true ? this.#steps.limits.recordsPerStretch : undefined;
     const found = await this.#steps.findLocks(contextOf(request), { ...request, maxRecords });

@@ -19,6 +19,7 @@ export * as schedulerpb from './generated/schedulerpb.ts';
 export * as tinykvpb from './generated/tinykvpb.ts';
 export * as v3electionpb from './generated/v3electionpb.ts';
 export * as v3lockpb from './generated/v3lockpb.ts';
+export { nextKeyOfLocks, resumeKeyOf } from './page-end.ts';
 export {
   durationOf,
   earliestTimeOfPhysical,

@@ -141,7 +141,8 @@ export class PushdownScans {
     if (refusal !== '') throw new TransactionError('invalidArgument', refusal);
     const pairs =
       errors.length > 0 ? errors.map((error) => kvrpcpb.KvPair.create({ error })) : unpackPairs(response.packedPairs);
-    return { region, response: kvrpcpb.ScanResponse.create({ pairs, resumeKey }), totals, middleKey, examined, cached };
+    const page = kvrpcpb.ScanResponse.create({ pairs, resumeKey, isLast: resumeKey.length === 0 });
+    return { region, response: page, totals, middleKey, examined, cached };
   }
 
   #orderOf(selection: PushdownSelection | undefined): Order | undefined {

@@ -1,4 +1,4 @@
-import type { kvrpcpb, metapb } from '@flotilla/protocol';
+import { type kvrpcpb, type metapb, resumeKeyOf } from '@flotilla/protocol';
 import { compareKeys, keyBefore, successorOf } from '@flotilla/region';
 import { assert, nextTurn } from '@flotilla/runtime';
 import { type Condition, clusterKeyOf, compareAsClusterKey, pooledUserKeyOf } from '@flotilla/txn-format';
@@ -179,16 +179,17 @@ export class RangeScan implements Pages {
   }
 
   /** Moves behind the last key that the store has passed, or else to the edge of the store's region. */
-  #pass({ region, response: { isCut, pairs, resumeKey } }: ScanAnswer): void {
+  #pass({ region, response }: ScanAnswer): void {
     const { scanPagePairs } = this.#deps.config;
     let { end, limit, passed, range, start } = this.#rest;
-    const lastOfFullPage = pairs.length < limit && !isCut ? undefined : pairs.at(-1)?.key;
-    const last = resumeKey.length > 0 ? resumeKey : lastOfFullPage;
+    const { pairs } = response;
+    const resumeKey = resumeKeyOf(response);
+    const last = resumeKey.length > 0 ? resumeKey : undefined;
     const bound = range.isReverse ? region.startKey : region.endKey;
     if (last === undefined && bound.length === 0) start = end;
     else if (range.isReverse) end = last === undefined ? bound : clusterKeyOf(last);
     else start = last === undefined ? bound : clusterKeyOf(successorOf(last));
-    const hasStopped = last !== undefined && pairs.length < limit;
+    const hasStopped = (response.isCut || response.resumeKey.length > 0) && pairs.length < limit;
     this.#work.pages += hasStopped ? pagesOfStoppedRequest : pairs.length / scanPagePairs;
     const { isLong } = this;
     limit = Math.min(limit * 2, isLong ? pagesPerLongRequest * scanPagePairs : scanPagePairs);

@@ -99,6 +99,11 @@ export class ViewReader<Data> implements ReadView<Data> {
     reader.memory.keepsFound = options.writes !== undefined;
   }
 
+  /** The pairs of a full page of a scan. */
+  get pagePairs(): number {
+    return this.#options.config.scanPagePairs;
+  }
+
   async get(data: DataInput, options?: unknown): Promise<Data | undefined> {
     checkOptionsOf.get(options);
     const [pair] = await this.readPairs([this.#keyOf(data)]);

@@ -291,10 +291,9 @@ export class SnapshotReader {
     if (this.#firstPage === undefined) return undefined;
     const { page } = this.#firstPage;
     const { region, response } = this.#firstPage.answer;
-    const { isCut, pairs, resumeKey } = response;
+    const { isLast, pairs } = response;
     if (!asksFor(page, range, limit) || pairs.some(({ error }) => error !== undefined)) return undefined;
-    if (pairs.length < limit && (isCut || resumeKey.length > 0 || !holdsRange(region, page.start, page.end)))
-      return undefined;
+    if (pairs.length < limit && (isLast !== true || !holdsRange(region, page.start, page.end))) return undefined;
     noteExamined(this.#firstPage.answer);
     this.#firstPage = undefined;
     return pairs;
@@ -423,8 +422,7 @@ export class SnapshotReader {
   ): Promise<ScanAnswer> {
     const limit = Math.min(request.limit, this.#deps.config.scanPagePairs);
     const keysOnly = selection === undefined ? request.keysOnly : !selection.needsValues && !selection.returnsPairs;
-    const { region, response } = await this.#reads.scan(key, { ...request, limit, keysOnly }, time);
-    return { region, response: { ...response, isCut: response.isCut || response.pairs.length === limit } };
+    return await this.#reads.scan(key, { ...request, limit, keysOnly }, time);
   }
 }
 

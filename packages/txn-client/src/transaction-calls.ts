@@ -23,7 +23,10 @@ export interface TransactionBody<Data> extends ReadView<Data> {
 /** Reads stored keys in one snapshot. Where a call that works at the stores is missing, its caller reads the pairs. */
 export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPage' | 'readPairs' | 'scanPairs' | 'scanRuns'> &
   Partial<
-    Pick<ViewReader<unknown>, 'addKeys' | 'addRange' | 'countLasting' | 'keepFound' | 'keepOpen' | 'readMatching'>
+    Pick<
+      ViewReader<unknown>,
+      'addKeys' | 'addRange' | 'countLasting' | 'keepFound' | 'keepOpen' | 'pagePairs' | 'readMatching'
+    >
   >;
 
 /** Reads, writes and locks the stored keys of collections in one transaction. */

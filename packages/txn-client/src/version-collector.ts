@@ -1,5 +1,5 @@
-import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
-import { compareKeys, maxHeldMs, successorOf } from '@flotilla/region';
+import { flotillapb, kvrpcpb, type metapb, nextKeyOfLocks } from '@flotilla/protocol';
+import { compareKeys, maxHeldMs } from '@flotilla/region';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import {
   clusterKeyOf,
@@ -134,8 +134,7 @@ async function endOldLocks(
     for (const locks of byTransaction(response.locks)) {
       if (await staysAlive(locks, nowMs, deps, new CallTime(deps, { signal }))) live.push(locks[0].lockVersion);
     }
-    const last = response.locks[locksPerRequest - 1];
-    const next = response.resumeKey ?? (last && successorOf(last.key));
+    const next = nextKeyOfLocks(response);
     if (next === undefined) return { response, live, region };
     from = clusterKeyOf(next);
   }

@@ -228,12 +228,8 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     const own = range.derived ?? ownRowsOf(reader.ownWrites, rows);
     const addPart = async (part: RowRange, rest: StoredRange) => {
       const needsRows = !isCount || !selection.trustsLastingRows || range.inspect || own || part.pieces;
-      for await (const page of rowPages(reader, rows, part, {
-        rest,
-        where,
-        first: countedPerPage,
-        most: countedPerPage,
-      })) {
+      const size = Math.min(countedPerPage, reader.pagePairs ?? countedPerPage);
+      for await (const page of rowPages(reader, rows, part, { rest, where, first: size, most: size })) {
         range.inspect?.(page);
         const { certain, doubtful } = reading.divide(page);
         if (isCount) totals.addCount(certain.length);
@@ -245,7 +241,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
           );
         await addDoubtful(doubtful);
         // The first page has come with the snapshot, and mostly is all. The stores count the rest.
-        const last = page[countedPerPage - 1];
+        const last = page.length < size ? undefined : page.at(-1);
         if (needsRows || last === undefined || reader.countLasting === undefined) continue;
         const counted = await reader.countLasting({ ...rest, start: successorOf(last.key), where }, addDoubtful);
         totals.addCount(counted);

@@ -2,7 +2,7 @@
 //
 // Two things are for the leader alone. A lock's transaction has to be asked for its fate. An expiry has to be committed before a reader
 // is told of it, or a replica whose clock is behind would bring the entry back.
-import { kvrpcpb } from '@flotilla/protocol';
+import { kvrpcpb, resumeKeyOf } from '@flotilla/protocol';
 import { isEntryKey, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { expiryOf, holdsKey } from '@flotilla/txn-format';
@@ -12,7 +12,7 @@ import { type Histories, KeyRecords } from '../records/key-records.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RecordSnapshot, ReplicaView } from '../region-storage.ts';
 import { readFarBack, readKey } from '../steps/read.ts';
-import { countedPerRequest, resumeKeyOf, scanRegion } from '../steps/scan.ts';
+import { countedPerRequest, scanRegion } from '../steps/scan.ts';
 
 /** What is known when a replica reads. */
 export interface ReplicaReading {
@@ -76,7 +76,7 @@ export class ReplicaRecords {
     const limit = countedPerRequest;
     const scanned = await this.scan({ startKey, endKey, passLocks, limit, keysOnly: true, mayStop: true });
     if (scanned === undefined) return undefined;
-    return kvrpcpb.VisitEntriesResponse.create({ count: scanned.pairs.length, resumeKey: resumeKeyOf(scanned, limit) });
+    return kvrpcpb.VisitEntriesResponse.create({ count: scanned.pairs.length, resumeKey: resumeKeyOf(scanned) });
   }
 
   #readKey(key: Uint8Array, passLocks: readonly bigint[]): kvrpcpb.GetResponse | undefined {

@@ -140,6 +140,8 @@ class CachedScan {
       } else if (this.#stop !== undefined && this.#loaded.length === 0) resumeKey = this.#stop.resumeKey;
       if (this.#nowMs() >= this.#sliceEndsMs) await this.#yield();
     }
+    // A client of release 0.9 goes on after any full page, and without this key it would do so within what the totals have counted.
+    if (resumeKey.length === 0 && this.#isPageFull) resumeKey = keyOfName(this.#lastName ?? '');
     for (const key of distinctKeys(this.#expired)) expired.push(key);
     const cached = this.#cachedRows;
     steps.hits.cachedRows += cached;

@@ -1,10 +1,10 @@
 // Reads a range into chunks, on whichever thread. It is the walk of any scan, with its locks, expiries and limits.
-import type { kvrpcpb } from '@flotilla/protocol';
+import { type kvrpcpb, resumeKeyOf } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { ChunkBuilder, type ChunkRows, edgeBehind } from '../columns/chunk-rows.ts';
 import type { ColumnSource } from '../columns/column-source.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
-import { resumeKeyOf, type ScanHelp, type Selection, scanRegion } from '../steps/scan.ts';
+import { type ScanHelp, type Selection, scanRegion } from '../steps/scan.ts';
 import type { Scanned } from '../view-scan.ts';
 
 /** What a load answers beside the locks in its way, which are the only `pairs` of its response. */
@@ -20,7 +20,7 @@ export async function loadChunks(
   help: ScanHelp,
   sources: readonly ColumnSource[],
 ): Promise<Scanned<LoadResults>> {
-  const { endKey, limit, reverse, startKey, version } = request;
+  const { endKey, reverse, startKey, version } = request;
   const [near, far] = reverse ? [endKey, startKey] : [startKey, endKey];
   const builder = new ChunkBuilder(sources, keyText(near), reverse, help.limits.rowsPerChunk);
   const selection: Selection = {
@@ -42,7 +42,7 @@ export async function loadChunks(
     return hasExpired;
   };
   const scanned = await scanRegion(snapshot, request, { ...help, isExpired, selection });
-  const resumeKey = resumeKeyOf(scanned, limit);
+  const resumeKey = resumeKeyOf(scanned);
   const edge = resumeKey.length === 0 ? keyText(far) : edgeBehind(keyText(resumeKey), reverse);
   return { ...scanned, resumeKey, chunks: builder.finish(edge) };
 }

@@ -1,5 +1,5 @@
 // What a pushdown scan does with the pairs that it finds, on whichever thread.
-import { kvrpcpb } from '@flotilla/protocol';
+import { kvrpcpb, resumeKeyOf } from '@flotilla/protocol';
 import {
   decodeCondition,
   decodeTotalsSpec,
@@ -11,7 +11,7 @@ import {
 import type { ColumnSource } from '../columns/column-source.ts';
 import { maxKeyErrors } from '../key-error.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
-import { resumeKeyOf, type ScanHelp, scanRegion } from '../steps/scan.ts';
+import { type ScanHelp, scanRegion } from '../steps/scan.ts';
 import type { Scanned } from '../view-scan.ts';
 import { type LoadResults, loadChunks } from './chunk-load.ts';
 import { middleKeyOf } from './middle-key.ts';
@@ -75,7 +75,7 @@ export async function scanWithPushdown(
   try {
     const selection = selectionOf(order);
     const scanned = await scanRegion(snapshot, request, { ...help, selection });
-    const response = responseOf(selection, scanned.pairs, resumeKeyOf(scanned, request.limit));
+    const response = responseOf(selection, scanned.pairs, resumeKeyOf(scanned));
     // A page that is full of pairs has a caller who is the slower part.
     if (!order.wantsMiddle || scanned.resumeKey.length === 0) return response;
     return { ...response, middleKey: await middleKeyOf(snapshot, request, scanned.resumeKey) };

@@ -50,7 +50,7 @@ export async function scanLocks(
     if (isWanted(lock, query)) locks.push(lockInfoOf(key, lock));
   }
   pass.noteRead({ start: range.start, end: cursor.current?.key ?? range.end });
-  return kvrpcpb.ScanLocksResponse.create({ locks, resumeKey });
+  return kvrpcpb.ScanLocksResponse.create({ locks, resumeKey, isLast: cursor.current === undefined });
 }
 
 /** As `scanLocks`, but it reads only the keys that may be locked. `names` has the `keyText` of those keys, in any order. */
@@ -64,7 +64,7 @@ export async function lookUpLocks(
   const within = names.filter((name) => name >= from && (to === '' || name < to)).sort();
   const locks: kvrpcpb.LockInfo[] = [];
   for (const [passed, name] of within.entries()) {
-    if (locks.length >= limit) break;
+    if (locks.length >= limit) return kvrpcpb.ScanLocksResponse.create({ locks });
     const key = Buffer.from(name, 'latin1');
     if (passed > 0 && passed >= maxRecords) return kvrpcpb.ScanLocksResponse.create({ locks, resumeKey: key });
     const endsTurn = (passed + 1) % recordsPerTurn === 0;
@@ -73,7 +73,7 @@ export async function lookUpLocks(
     const lock = record && decodeLock(record);
     if (lock !== undefined && isWanted(lock, query)) locks.push(lockInfoOf(key, lock));
   }
-  return kvrpcpb.ScanLocksResponse.create({ locks });
+  return kvrpcpb.ScanLocksResponse.create({ locks, isLast: true });
 }
 
 function isWanted({ start }: Lock, { maxVersion = maxTimestamp, only }: LockQuery): boolean {

@@ -126,7 +126,7 @@ export async function scanRegion(
       if (response !== undefined) return response;
     }
   }
-  return end({ pairs });
+  return end({ pairs, isLast: true });
 }
 
 /** The next keys, as far as the walk has read them already. */
@@ -164,11 +164,6 @@ const noBytes = new Uint8Array(0);
 
 /** The most entries that one request counts. */
 export const countedPerRequest = 4_096;
-
-/** The last key that a scan with this limit has passed; empty if the scan has reached the end of its range or region. */
-export function resumeKeyOf({ isCut, pairs, resumeKey }: kvrpcpb.ScanResponse, limit: number): Uint8Array {
-  return isCut || pairs.length === limit ? (pairs.at(-1) as kvrpcpb.KvPair).key : resumeKey;
-}
 
 /**
  * Whether an entry counts as changed because it has expired. Reads leave such an entry out even while a reservation puts the commit of its expiry

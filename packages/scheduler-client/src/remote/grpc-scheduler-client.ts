@@ -214,7 +214,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
         found.push({ region, leader: knownPeer(leaders[position]) });
       });
       const last = regions.at(-1);
-      if (last === undefined || regions.length < pageLimit || last.endKey.length === 0) break;
+      if (last === undefined || last.endKey.length === 0) break;
       if (endKey.length > 0 && compareKeys(last.endKey, endKey) >= 0) break;
       nextKey = last.endKey;
     }

@@ -96,16 +96,25 @@ export function createRawService(store: RaftStoreHandle, config: ServerConfig): 
           if (outside !== undefined) return kvrpcpb.RawScanResponse.create({ regionError: outside });
           const scan = reverse === true ? scanRawInReverse : scanRaw;
           const pairs = await scan(snapshot, family, { startKey, endKey }, limit, config.maxScanBytes);
+          const last = pairs.at(-1)?.key ?? noBytes;
+          const rest =
+            reverse === true ? { startKey, endKey: last } : { startKey: successorOf(last), endKey: endKey ?? noBytes };
+          // A look behind a short page spares the client a request. A full page is seldom the last.
+          const isLast =
+            pairs.length < limit &&
+            (pairs.length === 0 || (await scan(snapshot, family, rest, limit, bytesOfLook)).length === 0);
           const kvs = pairs.map(({ key, value }) =>
             kvrpcpb.KvPair.create({ key, value: keysOnly === true ? noBytes : value }),
           );
-          return kvrpcpb.RawScanResponse.create({ kvs, isReversed: reverse });
+          return kvrpcpb.RawScanResponse.create({ kvs, isReversed: reverse, isLast });
         },
       });
     },
   };
 }
 
+/** What a scan reads at a time to learn whether its page is the last. */
+const bytesOfLook = 16 * 1024;
 const noBytes = new Uint8Array(0);
 
 function commandOf(header: RequiredContext, request: raft_cmdpb.Request): raft_cmdpb.RaftCmdRequest {

@@ -1,8 +1,8 @@
 // Finds the holders of locks and reservations in a whole database. Each store tells of the regions that it leads. A region that no answer covers,
 // because its leader has just changed, is asked for its bare locks.
 import { refusedError, type StoreChannels } from '@flotilla/client';
-import { flotillapb, kvrpcpb, type MethodDefinition, metapb } from '@flotilla/protocol';
-import { compareKeys, successorOf } from '@flotilla/region';
+import { flotillapb, kvrpcpb, type MethodDefinition, metapb, nextKeyOfLocks } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { type CallTime, type RegionRequests, toTransactionError } from '@flotilla/txn-client';
@@ -117,8 +117,7 @@ async function* locksIn(
     const { kvScanLocks } = flotillapb.Transactions;
     const { region, response } = await requests.byClusterKey('locks', from, kvScanLocks, build, time.options);
     yield* response.locks;
-    const last = response.locks[locksPerRequest - 1];
-    const next = response.resumeKey ?? (last && successorOf(last.key));
+    const next = nextKeyOfLocks(response);
     from = next === undefined ? region.endKey : clusterKeyOf(next);
   }
 }

@@ -2,7 +2,7 @@ import type { LocalStore } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import { type ConfinedDependencies, rebuildIndexes } from '@flotilla/collection';
 import type { CatalogSource } from '@flotilla/mvcc';
-import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { flotillapb, kvrpcpb, resumeKeyOf, tinykvpb } from '@flotilla/protocol';
 import { indexJobsPrefix, overlap, prefixEnd, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
 import { CallTime, codecOf, type IndexUpkeep, isRestoring } from '@flotilla/txn-client';
@@ -173,15 +173,16 @@ export class IndexAgent implements CatalogSource {
   async *#changingCollections(context: kvrpcpb.Context): AsyncGenerator<readonly [string, bigint | undefined]> {
     const scan = { context, endKey: changesEnd, version: maxTimestamp, limit: keysPerScan, keysOnly: true };
     for (let startKey = indexJobsPrefix; ;) {
-      const { isCut, pairs, regionError } = await this.#scanLocally(kvrpcpb.ScanRequest.create({ ...scan, startKey }));
+      const response = await this.#scanLocally(kvrpcpb.ScanRequest.create({ ...scan, startKey }));
+      const { pairs, regionError } = response;
       if (regionError !== undefined) throw new Error(regionError.message);
       for (const { commitTs, key } of pairs) {
         const name = collectionOfSchemaChange(key);
         if (name !== undefined) yield [name, commitTs || undefined];
       }
-      const last = pairs.at(-1);
-      if (last === undefined || (pairs.length < keysPerScan && !isCut)) return;
-      startKey = successorOf(last.key);
+      const last = resumeKeyOf(response);
+      if (last.length === 0) return;
+      startKey = successorOf(last);
     }
   }
 }

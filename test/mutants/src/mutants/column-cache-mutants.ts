@@ -76,6 +76,19 @@ export const columnCacheMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'full-page-taken-for-unfinished',
+    description: 'a client goes on behind the last pair of a full last page, and counts the rows behind it again',
+    profile,
+    edits: [
+      { module: 'mvcc/pushdown/cached-scan', find: 'resumeKey.length === 0 && this.#isPageFull', replace: 'false' },
+      {
+        module: 'txn-client/range-scan',
+        find: 'resumeKeyOf(response)',
+        replace: 'resumeKeyOf({ ...response, isLast: response.isLast && pairs.length < limit })',
+      },
+    ],
+  },
+  {
     id: 'purge-leaves-chunks',
     description: 'the keys and fields of erased entries stay in the column cache after a purge',
     profile,

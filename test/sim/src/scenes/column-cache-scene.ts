@@ -30,7 +30,8 @@ export const queriesFromColumnCache: Scene = {
       cachedSliceMs: 0,
     },
   },
-  async play({ cluster, random }) {
+  async play(stage) {
+    const { cluster, random } = stage;
     await cluster.grow(3);
     const { timers } = cluster.clock;
     const through = withAttempts((inner) => async (storeId, method, ...rest) => {
@@ -120,6 +121,7 @@ export const queriesFromColumnCache: Scene = {
       await faults[round % faults.length]?.(round);
       await cluster.run(compare(), 120_000);
     }
+    await countAtPageEdges(stage);
     const bytes = () =>
       cluster.nodes.reduce((sum, node) => sum + (node.transactions?.stats().columnCacheBytes ?? 0), 0);
     if (bytes() === 0) throw new ViolationError('no store has cached a column');
@@ -127,3 +129,17 @@ export const queriesFromColumnCache: Scene = {
     requireEqual('the size of the column caches after a purge', bytes(), 0);
   },
 };
+
+/** A count by an index gets the rows that expire as pairs, and the others as a total. With one more of those each time, some last answer is a full page. */
+async function countAtPageEdges({ cluster, random }: Parameters<Scene['play']>[0]): Promise<void> {
+  const config = { ...patience, scanPagePairs: random.integer(1, 5) };
+  const accounts = cluster.createTransactionClient('the counter', { config }).collection<{ plan: string }>('accounts');
+  const value = { plan: 'basic' };
+  await cluster.run(accounts.createIndex('plan', { on: 'plan' }), 120_000);
+  const puts = Array.from({ length: rows }, (_, at) => ({ type: 'put', key: keyAt(at), value }) as const);
+  await cluster.run(accounts.batch(puts), 120_000);
+  for (let trials = 1; trials <= 5; trials += 1) {
+    await cluster.run(accounts.put(keyAt(rows - trials - 1), value, { ttlMs: 86_400_000 }), 120_000);
+    requireEqual('the count by an index', await cluster.run(accounts.by('plan').count('basic'), 120_000), rows);
+  }
+}
