@@ -212,7 +212,6 @@ interface PatchOption {
 
 interface PlainOptions<Value> extends PatchOption {
   readonly values?: Values<Value>;
-  readonly updateSchema?: ValueSchema<Value>;
 }
 
 /** The two ways to give a collection a schema. */
@@ -229,7 +228,6 @@ type SchemaOptions<Value, Keys, Input> = PatchOption &
 interface DeclaringOptions<Value, Input, Indexes> extends PatchOption {
   readonly values?: Values<Value> | ValueSchema<Value> | TypedSchema<Value, Input>;
   readonly schema?: ValueSchema<Value> | TypedSchema<Value, Input>;
-  readonly updateSchema?: ValueSchema<NoInfer<Value>>;
   /**
    * The indexes by their names, which `ensureIndexes` creates. A call with type arguments infers no others, so `by` then knows the indexes
    * only if their type is the third: `collection<Value, Key, typeof indexes>`.
@@ -287,22 +285,10 @@ interface FirstOverloads {
     name: string,
     options: { readonly values: Values; readonly keys: ValueSchema<Key> },
   ): Collection<KeyTypes[Values], Key>;
-  <Value, Keys extends keyof KeyTypes = 'text', Input = Value, UpdateInput = Value>(
-    name: string,
-    options: SchemaOptions<Value, Keys, Input> & {
-      readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
-    },
-  ): Collection<Value, KeyTypes[Keys], Input> & InputUpdate<Value, KeyTypes[Keys], UpdateInput>;
 }
 
-interface TupleSchemaOverloads {
-  <Value, Key extends TupleKey, Input = Value, UpdateInput = Value>(
-    name: string,
-    options: SchemaOptions<Value, TupleKeys<Key>, Input> & {
-      readonly keys: TupleKeys<Key>;
-      readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
-    },
-  ): Collection<Value, Key, Input> & InputUpdate<Value, Key, UpdateInput>;
+interface TupleSchemaOverload {
+  // biome-ignore lint/style/useShorthandFunctionType: it is one overload among others
   <Value, Key extends TupleKey, Input = Value>(
     name: string,
     options: SchemaOptions<Value, TupleKeys<Key>, Input> & { readonly keys: TupleKeys<Key> },
@@ -319,4 +305,4 @@ interface LastOverload {
 }
 
 /** Makes a collection, with the types that its options say. */
-export interface CollectionFactory extends DeclaringOverloads, FirstOverloads, TupleSchemaOverloads, LastOverload {}
+export interface CollectionFactory extends DeclaringOverloads, FirstOverloads, TupleSchemaOverload, LastOverload {}

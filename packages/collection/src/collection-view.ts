@@ -1,14 +1,19 @@
 import { types } from 'node:util';
 import { type CallPlans, observeAs, observed, observeMethods, subjectOf } from '@flotilla/client';
-import { keyText } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
 import { checkedIterable, type Many } from '@flotilla/txn-client';
 import { checkOptions, checkRange, invalid, refuseOptions } from './call-options.ts';
-import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import type { Entry } from './entries/entry.ts';
-import { type deleteEntry, type EntryChange, incrementing, type Updated, updating } from './entries/entry-change.ts';
+import {
+  type deleteEntry,
+  type EntryChange,
+  incrementing,
+  type Updated,
+  updating,
+  valueIfAbsent,
+} from './entries/entry-change.ts';
 import { type IncrementOptions, incrementOptions, type Step, stepIn } from './entries/increment-bounds.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { type AddOptions, addOptions, newKey } from './entries/new-key.ts';
@@ -28,18 +33,15 @@ import type { ListedPage, ListingOptions } from './rows/listing-calls.ts';
 import { selectedRuns } from './rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from './rows/where.ts';
 import type { Aggregated, FieldPaths, Groupings, SumPaths, TotalsOptions, WhereOption } from './rows/where-calls.ts';
+import { andThen } from './values/value-schema.ts';
 
 /** The names of the options of a scan. */
 export const scanOptions: object = { ...boundOptions, ...whereOption, limit: true, reverse: true };
-
-/** The stored values that a transaction has read by key under a schema, by `keyText`. A `put` may be given a copy of one. */
-type SeenValues = Map<string, Uint8Array>;
 
 /** A collection in one snapshot. */
 export class CollectionView<Value, Key = string> {
   readonly #shape: CollectionShape<Value, Key>;
   readonly #reader: (of?: readonly Uint8Array[] | ByteRange) => PairReader | Promise<PairReader>;
-  readonly #seen: SeenValues | undefined;
 
   static {
     observeMethods(CollectionView.prototype, viewCalls satisfies CallPlans<CollectionView<unknown>, 'by'>);
@@ -49,10 +51,8 @@ export class CollectionView<Value, Key = string> {
   constructor(
     shape: CollectionShape<Value, Key>,
     reader: (of?: readonly Uint8Array[] | ByteRange) => PairReader | Promise<PairReader>,
-    seen?: SeenValues,
   ) {
     this.#shape = shape;
-    this.#seen = seen;
     this.#reader = reader;
   }
 
@@ -60,7 +60,7 @@ export class CollectionView<Value, Key = string> {
   async get(key: Key, options?: unknown): Promise<Value | undefined> {
     refuseOptions('get', options);
     const [pair] = await this.#read([key]);
-    return pair && decodeSeen(this.#shape, this.#seen, pair.key, pair.value);
+    return pair && this.#shape.decode(pair.key, pair.value);
   }
 
   has(key: Key): Promise<boolean>;
@@ -72,7 +72,7 @@ export class CollectionView<Value, Key = string> {
   getMany(keys: Many<Key>): Promise<(Value | undefined)[]>;
   async getMany(keys: Many<Key>, options?: unknown): Promise<(Value | undefined)[]> {
     refuseOptions('getMany', options);
-    return (await this.#read(keys)).map((pair) => pair && decodeSeen(this.#shape, this.#seen, pair.key, pair.value));
+    return (await this.#read(keys)).map((pair) => pair && this.#shape.decode(pair.key, pair.value));
   }
 
   /** A transaction's own write has an empty version. */
@@ -80,7 +80,6 @@ export class CollectionView<Value, Key = string> {
   async getEntry(key: Key, options?: unknown): Promise<Entry<Value, Key> | undefined> {
     refuseOptions('getEntry', options);
     const [pair] = await this.#read([key]);
-    if (pair !== undefined) this.#seen?.set(keyText(pair.key), pair.value);
     return pair && this.#shape.entryOf(pair);
   }
 
@@ -192,16 +191,6 @@ export class CollectionView<Value, Key = string> {
   }
 }
 
-function decodeSeen<Value, Key>(
-  shape: CollectionShape<Value, Key>,
-  seen: SeenValues | undefined,
-  key: Uint8Array,
-  stored: Uint8Array,
-): Value {
-  seen?.set(keyText(key), stored);
-  return shape.decode(key, stored);
-}
-
 /** The only layer of a scan that hands out single entries. */
 export async function* itemsOf<Item>(
   reader: (range: ByteRange) => PairReader | Promise<PairReader>,
@@ -225,7 +214,6 @@ export async function* itemsOf<Item>(
 export class TransactionCollection<Value, Key = string, Input = Value> extends CollectionView<Value, Key> {
   readonly #shape: CollectionShape<Value, Key>;
   readonly #writer: EntryAccess;
-  readonly #seen: SeenValues | undefined;
   readonly #updates: () => PendingUpdates;
   readonly #runtime: Runtime;
   readonly #noteValue: (() => void) | undefined;
@@ -246,9 +234,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     runtime: Runtime,
     noteValue?: () => void,
   ) {
-    const seen = shape.hasSchema ? new Map<string, Uint8Array>() : undefined;
-    super(shape, (of) => writer.reader(of ?? shape.storedRange({})), seen);
-    this.#seen = seen;
+    super(shape, (of) => writer.reader(of ?? shape.storedRange({})));
     this.#shape = shape;
     this.#writer = writer;
     this.#updates = updates;
@@ -261,7 +247,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     const options = checkOptions('getForUpdate', given, { waitMs: true });
     const storedKey = this.#shape.storedKey(key);
     const value = await this.#writer.lock(storedKey, options);
-    return value && decodeSeen(this.#shape, this.#seen, storedKey, value);
+    return value && this.#shape.decode(storedKey, value);
   }
 
   /** As `getForUpdate` for a list, with one request for each region. The values have the order of the keys. */
@@ -273,18 +259,22 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     const writer = this.#writer;
     const values = await (writer.lockMany?.(stored, options) ??
       Promise.all(stored.map((key) => writer.lock(key, options))));
-    return values.map((value, at) => value && decodeSeen(this.#shape, this.#seen, stored[at] as Uint8Array, value));
+    return values.map((value, at) => value && this.#shape.decode(stored[at] as Uint8Array, value));
   }
 
   /** Writes a key when the transaction commits; `ttlMs` counts from then. */
   put(key: Key, value: Input, given?: ExpiryOptions): void {
-    const options = checkOptions('put', given, expiryOptions);
+    this.#put(key, value, checkOptions('put', given, expiryOptions), false);
+  }
+
+  #put(key: Key, value: Input, options: ExpiryOptions | undefined, isNew: boolean): void {
     const storedKey = this.#writableKey('put', key);
-    const expiry = expiryOfWrite('put', options);
-    const stored = this.#shape.storedValue(storedKey, value, expiry, this.#seen?.get(keyText(storedKey)));
+    const stored = this.#shape.storedValue(value, expiryOfWrite('put', options));
+    const written = isNew ? andThen(stored, valueIfAbsent) : stored;
+    // A transaction that has ended refuses the write, and nobody waits for its value.
+    if (types.isPromise(written)) written.catch(() => {});
     this.#noteValue?.();
-    if (expiry.keeps) writeKeepingExpiry(this.#writer, storedKey, stored);
-    else this.#writer.write(storedKey, stored);
+    this.#writer.write(storedKey, written);
   }
 
   /** Writes a value under a new key when the transaction commits, and returns that key at once. Each run of the transaction makes another key. */
@@ -292,7 +282,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   add(value: Input, given?: AddOptions): Key {
     const options = checkOptions('add', given, addOptions);
     const key = newKey(this.#shape, this.#runtime);
-    this.put(key, value, options);
+    this.#put(key, value, options, true);
     return key;
   }
 
@@ -342,8 +332,6 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     checkOptions('delete', options, {});
     const storedKey = this.#writableKey('delete', key);
     this.#writer.write(storedKey, undefined);
-    this.#seen?.delete(keyText(storedKey));
-    this.#shape.forgetRead(storedKey);
   }
 
   /** An earlier change that ended after this write would undo it. */

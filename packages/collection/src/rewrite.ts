@@ -7,10 +7,10 @@
 import { compareKeys, rewriteKey, successorOf } from '@flotilla/region';
 import { type BytePair, CallTime, type EntryAccess, TransactionError, type WriteBuffer } from '@flotilla/txn-client';
 import { contentOf, entryValue } from '@flotilla/txn-format';
-import { checkOptions, invalid, shown, shownKind } from './call-options.ts';
+import { checkOptions, invalid, shown } from './call-options.ts';
 import type { CollectionDependencies } from './collection-dependencies.ts';
 import type { CollectionShape } from './entries/collection-shape.ts';
-import { deleteEntry, isCollapsed, rethrowFor } from './entries/entry-change.ts';
+import { checkStillObject, deleteEntry, rethrowFor } from './entries/entry-change.ts';
 import { runAsClosure } from './entries/running-closures.ts';
 import { withExpiry } from './entries/write-expiry.ts';
 import type { IndexWorkOptions } from './indexes/index-calls.ts';
@@ -184,10 +184,7 @@ class Rewrite<Value, Key> {
         `rewrite of ${shape.describe(pair.key)}: the function has changed its argument and returned undefined; return the new value`,
       );
     }
-    if (isCollapsed(given, next) && !shape.hasOwnCodec && !isSameValue(given, stored())) {
-      const cause = `the function has changed its argument and returned ${shownKind(next)}`;
-      throw invalid(`rewrite of ${shape.describe(pair.key)}: ${cause}; return the new value`);
-    }
+    checkStillObject('rewrite', shape, pair.key, given, next);
     const content = await shape
       .revisedContent(next, { call: 'rewrite', key: pair.key, stored: pair.value })
       .catch((error: unknown) => rethrowFor(`rewrite of ${shape.describe(pair.key)}`, error));

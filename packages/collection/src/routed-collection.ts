@@ -3,7 +3,7 @@ import { type CallPlans, observed, observeMethods, subjectOf } from '@flotilla/c
 import { weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
 import { inMilliseconds } from '@flotilla/runtime';
-import type { BytePair } from '@flotilla/txn-client';
+import type { BytePair, WrittenValue } from '@flotilla/txn-client';
 import { admit, CallTime, checkedIterable, goesNearby, type Many, NearbyReader } from '@flotilla/txn-client';
 import { entryValue } from '@flotilla/txn-format';
 import {
@@ -25,7 +25,7 @@ import { registerCollection } from './entries/collection-home.ts';
 import { boundOptions, type CollectionShape } from './entries/collection-shape.ts';
 import type { Entry } from './entries/entry.ts';
 import { readEntry, type WrittenEntry } from './entries/entry-calls.ts';
-import { incrementing, updating } from './entries/entry-change.ts';
+import { incrementing, updating, valueIfAbsent } from './entries/entry-change.ts';
 import {
   BoundsError,
   type Increment,
@@ -161,17 +161,22 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     );
   }
 
-  /** This is not `async`, because a suspended function would be a fifth of the memory that a waiting put of a burst takes. */
   put(key: Key, value: Value, given?: Options & ExpiryOptions & Condition): Promise<string> {
+    return this.#put(key, value, given, false);
+  }
+
+  /** This is not `async`, because a suspended function would be a fifth of the memory that a waiting put of a burst takes. */
+  #put(
+    key: Key,
+    value: Value,
+    given: (Options & ExpiryOptions & Condition) | undefined,
+    isNew: boolean,
+  ): Promise<string> {
     try {
       const options = checkOptions('put', given, known.put);
       const storedKey = this.#shape.storedKey(key);
-      const expiry = expiryOfWrite('put', options);
-      const send = (bytes: Uint8Array): Promise<WrittenEntry> => {
-        const write = { op: EntryOp.PutEntry, key: storedKey, value: bytes };
-        return expiry.keeps ? this.#writes.putKeepingExpiry(write, options) : this.#writes.write(write, options);
-      };
-      const stored = this.#shape.storedValue(storedKey, value, expiry);
+      const send = (late: WrittenValue) => this.#writes.put(storedKey, isNew ? valueIfAbsent(late) : late, options);
+      const stored = this.#shape.storedValue(value, expiryOfWrite('put', options));
       return (types.isPromise(stored) ? stored.then(send) : send(stored)).then(versionOf);
     } catch (error) {
       return Promise.reject(error);
@@ -182,7 +187,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     const options = checkOptions('add', given, known.add);
     const key = newKey(this.#shape, this.#deps.runtime);
     try {
-      await this.put(key, value, options);
+      await this.#put(key, value, options, true);
     } catch (error) {
       throw failureOfAdd(error, key as string | Uint8Array);
     }
@@ -192,7 +197,6 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   async delete(key: Key, given?: Options & Condition): Promise<void> {
     const options = checkOptions('delete', given, known.delete);
     const storedKey = this.#shape.storedKey(key);
-    this.#shape.forgetRead(storedKey);
     await this.#writes.write({ op: EntryOp.DeleteEntry, key: storedKey }, options);
   }
 
@@ -265,8 +269,10 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   async batch(writes: Many<BatchWrite<Value, Key>>, given: Options = {}): Promise<string> {
     const options = checkOptions('batch', given, callOptions);
     const stored = await storedWrites(this.#shape, writes, this.#deps.config);
-    const bytes = stored.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
-    const reads = stored.some(({ ifVersion, keepsExpiry }) => ifVersion !== undefined || keepsExpiry);
+    const bytes = stored.reduce((sum, { value }) => sum + (value ? valueIfAbsent(value).length : 0), 0);
+    const reads = stored.some(
+      ({ ifVersion, value }) => ifVersion !== undefined || (value && !types.isUint8Array(value)),
+    );
     const { committed } = await (reads ? this.#deps.transact : this.#deps.transactWithoutSnapshot)(
       async (tx) => {
         if (bytes > 0 && this.#uniqueness?.isEnforced === false)

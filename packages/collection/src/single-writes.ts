@@ -1,7 +1,8 @@
+import { types } from 'node:util';
 import { currentCall, during } from '@flotilla/client';
 import { weightOf } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
-import { admit, CallTime, TransactionError } from '@flotilla/txn-client';
+import { admit, CallTime, TransactionError, type WrittenValue } from '@flotilla/txn-client';
 import { clusterKeyOf, describedKey, expiryOf, hasTimeToLive } from '@flotilla/txn-format';
 import type { CollectionCallOptions as Options } from './call-options.ts';
 import type { CollectionDependencies } from './collection-dependencies.ts';
@@ -10,7 +11,7 @@ import { checkCondition } from './entries/collection-batch.ts';
 import type { CollectionShape } from './entries/collection-shape.ts';
 import { ConditionError } from './entries/condition-error.ts';
 import { type EntryWrite, readEntry, type WrittenEntry } from './entries/entry-calls.ts';
-import { type EntryChange, keepingExpiry } from './entries/entry-change.ts';
+import { type EntryChange, valueIfAbsent } from './entries/entry-change.ts';
 import { withinTime } from './entries/timed-call.ts';
 import type { UpdatePlace } from './entries/update-lines.ts';
 import { parseVersion } from './entries/version.ts';
@@ -79,15 +80,15 @@ export class SingleWrites<Value, Key> {
     await withinTime(this.#deps, time, async () => this.#uniqueness?.check(time));
   }
 
-  putKeepingExpiry(
-    { key, value }: { readonly key: Uint8Array; readonly value: Uint8Array },
-    options: (Options & Condition) | undefined,
-  ): Promise<WrittenEntry> {
+  /** A value that depends on the present entry is written as `update` writes, unless the key has to be absent. */
+  put(key: Uint8Array, value: WrittenValue, options: (Options & Condition) | undefined): Promise<WrittenEntry> {
     const ifVersion = options?.ifVersion;
-    if (ifVersion !== undefined && ifVersion !== null) parseVersion('ifVersion', ifVersion);
+    if (types.isUint8Array(value) || ifVersion === null)
+      return this.write({ op: EntryOp.PutEntry, key, value: valueIfAbsent(value) }, options);
+    if (ifVersion !== undefined) parseVersion('ifVersion', ifVersion);
     const change: EntryChange = (present) => {
       if (ifVersion !== undefined) checkCondition(this.#shape, key, ifVersion, present);
-      return keepingExpiry(value, present);
+      return present === undefined ? value.ifAbsent : value.over(present.value);
     };
     return this.change(key, change, options);
   }

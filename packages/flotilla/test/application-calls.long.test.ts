@@ -55,15 +55,14 @@ test('added keys sort as they were made, as text and as bytes, and tuples are re
   await expect(numbers.add(1, { ifVersion: null } as never)).rejects.toMatchObject(refusal('add: unknown option'));
 });
 
-test('a rewrite keeps expiries and indexes, converts no stored value twice, and names an entry that is refused', async () => {
+test('a rewrite keeps expiries and indexes, and names an entry that is refused', async () => {
   const db = closedAfterTest(await open());
   const items = db.collection('items', {
-    values: z.object({ price: z.number().transform((euros) => euros * 100) }),
-    updateSchema: z.object({ price: z.number().min(0) }),
+    values: z.object({ price: z.number().min(0) }),
   });
   await items.createIndex('price', { on: 'price' });
-  await items.put('oar', { price: 2 });
-  await items.put('rope', { price: 1 }, { ttlMs: 3_600_000 });
+  await items.put('oar', { price: 200 });
+  await items.put('rope', { price: 100 }, { ttlMs: 3_600_000 });
   const [oar, rope] = await collect(items.scan());
   const raised = await items.rewrite('raise', (item, key) => (key === 'rope' ? { price: item.price + 1 } : undefined));
   expect(raised).toEqual({ read: 2, changed: 1 });

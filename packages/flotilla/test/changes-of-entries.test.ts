@@ -71,7 +71,7 @@ describe.each(Object.entries(ways))('as a %s', (way, { patch, update }) => {
     },
   );
 
-  test.each([{ schema: Order }, { updateSchema: Order }, { schema: Order, values: 'structured' }])(
+  test.each([{ schema: Order }, { schema: Order, values: 'structured' }])(
     'the fields of a later release stay (%#)',
     async (options) => {
       const name = `orders ${way}`;
@@ -89,11 +89,17 @@ describe.each(Object.entries(ways))('as a %s', (way, { patch, update }) => {
       expect(await after({ set: { to: { city: 'Bergen' } } })).toEqual({ ...order, to: { city: 'Bergen' } });
       expect(await after({ remove: ['currency'] })).toEqual({ ...order, currency: undefined });
       expect(await after((old) => ({ ...old, views: 1 }))).toEqual({ ...order, views: 1 });
-      expect(await after(({ lines, note, to, views }) => ({ lines, note, to, views }))).toEqual(order);
+      await expect(after(({ lines, note, to, views }) => ({ lines, note, to, views }))).rejects.toThrow(
+        'value.currency: the result of update leaves out',
+      );
+      expect(await after((old) => ({ ...old, to: { city: 'Bergen' } }))).toEqual({ ...order, to: { city: 'Bergen' } });
       expect(await after(({ note: _, ...old }) => old)).toEqual({ ...order, note: undefined });
       expect(await after((old) => ({ ...old, currency: undefined }))).toEqual({ ...order, currency: undefined });
       // What the schema has not checked never gets a new value.
-      expect(await after((old) => ({ ...old, currency: 'EUR', isAdmin: true }))).toEqual(order);
+      expect(await after((old) => ({ ...old, currency: 'EUR', isAdmin: true }))).toEqual({
+        ...order,
+        currency: undefined,
+      });
       for (const linesOf of [(old: Any) => old.lines, (old: Any) => structuredClone(old.lines)]) {
         const changed = (change: (lines: Any[]) => unknown) =>
           after((old) => ({ ...old, lines: change(linesOf(old)) }));
@@ -101,73 +107,6 @@ describe.each(Object.entries(ways))('as a %s', (way, { patch, update }) => {
         expect(await changed((lines) => [oar, ...lines])).toEqual(withLines(oar, rope, sail));
         expect(await changed((lines) => [{ ...lines[1], count: 3 }])).toEqual(withLines({ ...sail, count: 3 }));
       }
-    },
-  );
-
-  test('no object gets or loses the unknown fields of another', async () => {
-    const Member = z.object({ id: z.number() });
-    const schema = z.object({ members: z.array(Member), left: z.array(Member), owner: z.object({ name: z.string() }) });
-    const teams: Handle = db.collection(`teams ${way}`, { schema } as object);
-    const [admin, guest] = [
-      { id: 1, role: 'admin' },
-      { id: 2, role: 'guest' },
-    ];
-    const team = { members: [admin, guest], left: [], owner: { name: 'ada', token: 'ADA' } };
-    const after = async (change: (old: Any) => object) => {
-      await db.collection(teams.name).put('a', team);
-      return update(teams, 'a', (old) => ({ ...old, ...change(old) }));
-    };
-    const input = { id: 3, role: 'admin' };
-    for (const [path, change] of [
-      ['members[0]', () => ({ members: [{ id: 7 }, { id: 8 }] })],
-      ['members[0]', () => ({ members: [{ id: 2 }, { id: 3 }] })],
-      ['members[0]', ({ members }) => ({ members: members.map(({ id }: Any) => ({ id })) })],
-      ['members[1]', ({ members }) => ({ members: [members[1], { id: 3 }] })],
-      ['members[1]', ({ members }) => ({ members: [members[0], { ...members[1], ...input }] })],
-      ['members[1]', ({ members }) => ({ members: [input, ...structuredClone(members)] })],
-      ['owner', () => ({ owner: { name: 'bob' } })],
-      ['owner', () => ({ owner: { name: 'bob', token: 'BOB' } })],
-    ] as [string, (old: Any) => object][]) {
-      await expect(after(change)).rejects.toThrow(`value.${path}: update cannot tell`);
-      expect(await teams.get('a')).toEqual(team);
-    }
-    for (const [change, changed] of [
-      [({ members }) => ({ members: [input, ...members] }), { members: [{ id: 3 }, admin, guest] }],
-      [({ members }) => ({ members: [Object.assign(members[1], input)] }), { members: [{ ...guest, id: 3 }] }],
-      [({ members }) => ({ left: [members.shift()] }), { members: [guest], left: [admin] }],
-      [({ members }) => ({ left: [{ ...members.shift() }] }), { members: [guest], left: [admin] }],
-      [() => ({ members: [] }), { members: [] }],
-      [() => ({ owner: { name: 'bob', token: undefined } }), { owner: { name: 'bob' } }],
-    ] as [(old: Any) => object, object][])
-      expect(await after(change)).toEqual({ ...team, ...changed });
-    await patch(teams, 'a', { set: { members: [{ id: 7, role: 'other' }] } });
-    expect((await teams.get('a')).members).toEqual([{ id: 7 }]);
-  });
-
-  test('unknown fields follow their elements through a schema that sorts', async () => {
-    const schema = z
-      .array(z.object({ id: z.number(), at: z.object({}) }))
-      .transform((all) => all.toSorted((a, b) => a.id - b.id));
-    const lists: Handle = db.collection(`sorted ${way}`, { schema } as object);
-    const [one, two, three] = [1, 2, 3].map((id) => ({ id, role: id, at: { zip: id } }));
-    await db.collection(lists.name).put('a', [three, one, two]);
-    expect(await update(lists, 'a', (old) => old.slice(0, 2))).toEqual([one, three]);
-    await db.collection(lists.name).put('a', [three, one, { id: 5, at: {} }]);
-    await patch(lists, 'a', { set: { '2.id': 2 } });
-    expect(await lists.get('a')).toEqual([one, { id: 2, at: {} }, three]);
-  });
-
-  test.each(['schema', 'updateSchema'])(
-    'an update takes no fallback of its %s into an untouched field',
-    async (option) => {
-      const plan = z.enum(['free', 'pro']).catch('free');
-      const schema = z.object({ n: z.number(), plan, seats: z.array(z.object({ plan })) });
-      const accounts: Handle = db.collection(`plans ${way}`, { [option]: schema });
-      const seats = [{ plan: 'free' }, { plan: 'pro' }, { plan: 'team' }];
-      await db.collection(accounts.name).put('a', { n: 1, plan: 'enterprise', seats });
-      const changed = await update(accounts, 'a', (old) => ({ ...old, n: 2, seats: old.seats.toReversed() }));
-      expect(changed).toEqual({ n: 2, plan: 'enterprise', seats: seats.toReversed() });
-      expect(await update(accounts, 'a', (old) => ({ ...old, plan: 'other' }))).toMatchObject({ plan: 'free' });
     },
   );
 
@@ -186,33 +125,31 @@ describe.each(Object.entries(ways))('as a %s', (way, { patch, update }) => {
     expect(await orders.get('a')).toEqual(order);
   });
 
-  test('an update does not replace an object with the result of an assignment', async () => {
-    const users: Handle = db.collection(`slips ${way}`);
-    const user = { n: 1, tags: [], boss: null };
+  test('an object may become only an object, unless a schema accepts the result', async () => {
+    const users: Handle = db.collection(`slips ${way}`, { values: 'structured' });
+    const user = { n: 1, tags: [], boss: null, old: false };
     await users.put('a', user);
-    const slips = [(old: Any) => old.n++, (old: Any = {}) => old.tags.push('x')];
-    for (const slip of [...slips, (old: Any) => old.boss])
+    for (const slip of [
+      (old: Any) => old.n++,
+      (old: Any = {}) => old.tags.push('x'),
+      (old: Any) => old.tags.sort(),
+      (old: Any) => old.boss,
+      (old: Any) => old.old && { ...old, old: false },
+      (old: Any) => (old.seenAt = new Date()),
+      () => 1,
+    ]) {
       await expect(update(users, 'a', slip)).rejects.toThrow('in the place of an object');
-    for (const slip of slips) await expect(users.rewrite('slip', slip)).rejects.toThrow('has changed its argument');
+      await expect(users.rewrite('slip', slip)).rejects.toThrow('in the place of an object');
+    }
     expect(await users.get('a')).toEqual(user);
-    expect(await update(users, 'a', () => 1)).toBe(1);
-  });
-
-  test('a patch takes no default, trimming or fallback into a field that it does not name', async () => {
-    const schema = z
-      .object({
-        n: z.number(),
-        name: z.string().trim(),
-        state: z.enum(['open']).catch('open'),
-        tag: z.string().default(''),
-      })
-      .transform((item) => ({ ...item, double: 2 * item.n }));
-    const items: Handle = db.collection(`tidied ${way}`, { schema } as object);
-    await db.collection(items.name).put('a', { n: 1, name: ' a', state: 'parked', double: 2 });
-    await patch(items, 'a', { increment: { n: 1 } });
-    expect(await items.get('a')).toEqual({ n: 2, name: ' a', state: 'parked', double: 4 });
-    await patch(items, 'a', { set: { name: ' b' } });
-    expect(await items.get('a')).toMatchObject({ name: 'b' });
+    await users.put('b', [1]);
+    await expect(update(users, 'b', (list) => list.push(2))).rejects.toThrow('in the place of an object');
+    const nullable: Handle = db.collection(users.name, { values: 'structured', schema: z.object({}).nullable() });
+    await expect(update(nullable, 'a', (old) => old.n)).rejects.toMatchObject({ issues: [{ code: 'invalid_type' }] });
+    expect(await update(nullable, 'a', (old) => old.boss)).toBeNull();
+    await users.put('b', user);
+    await nullable.rewrite('vacate', () => null);
+    expect(await users.getMany(['a', 'b'])).toEqual([null, null]);
   });
 
   test.each([{}, { schema: z.object({ likes: z.number(), author: z.number() }) }])(
@@ -244,43 +181,23 @@ describe.each(Object.entries(ways))('as a %s', (way, { patch, update }) => {
     await update(posts, 'a', ({ by, seen }) => ({ author: by, seen: [0, ...seen] }));
     expect(await texts.get('a')).toBe('{"author":9007199254740993,"seen":[0,1500000000000000121,1500000000000000122]}');
   });
-});
 
-test('a put keeps the unknown fields of the value that was read from its key', async () => {
-  const orders: Handle = db.collection('read and put', { schema: Order } as object);
-  const change = (old: Any) => Object.assign(old, { views: 1, currency: 'EUR', isAdmin: true });
-  const inTransaction = (read: 'get' | 'getForUpdate', made: (old: Any) => unknown) => () =>
-    db.transaction(async (tx) => tx.in(orders).put('a', made(await tx.in(orders)[read]('a'))));
-  for (const write of [
-    async () => orders.put('a', change(await orders.get('a'))),
-    async () => orders.batch([{ type: 'put', key: 'a', value: change((await orders.getEntry('a'))?.value) }]),
-    inTransaction('get', change),
-    inTransaction('get', (old) => change({ ...old })),
-    inTransaction('getForUpdate', (old) => change({ ...old })),
-  ]) {
-    await db.collection(orders.name).put('a', order);
-    await write();
-    expect(await orders.get('a')).toEqual({ ...order, views: 1 });
-  }
-  await orders.put('b', await orders.get('a'));
-  await inTransaction('get', (old) => Order.parse(old))();
-  expect(await orders.getMany(['a', 'b'])).toEqual(Array(2).fill(Order.parse({ ...order, views: 1 })));
-});
-
-test('a transaction does not convert the copy of a value that it has read again', async () => {
-  const schema = z.object({ n: z.number(), price: z.number().transform((euros) => euros * 100) });
-  const items = db.collection('copied', { schema });
-  await items.put('a', { n: 1, price: 12 });
-  const putWith = (part: object, deletes = false) =>
-    db.transaction(async (tx) => {
-      const old = await tx.in(items).get('a');
-      if (deletes) tx.in(items).delete('a');
-      tx.in(items).put('a', { ...old!, ...part });
-    });
-  await expect(putWith({ n: 2 })).rejects.toThrow('value.price: this part equals the stored one');
-  await putWith({ price: 13 });
-  await putWith({ price: 1300 }, true);
-  expect(await items.get('a')).toEqual({ n: 1, price: 130_000 });
+  test('numbers keep their digits in elements that have moved or changed', async () => {
+    const lists: Handle = db.collection(`elements ${way}`);
+    const texts = db.collection(lists.name, { values: 'text' });
+    const textOf = (...lines: [string, string, number][]) =>
+      `[${lines.map(([id, rate, n]) => `{"id":150000000000000012${id},"rate":${rate},"n":${n}}`)}]`;
+    const rate = '0.12345678901234567890';
+    await texts.put('a', textOf(['1', rate, 1], ['2', '2.50', 2]));
+    await update(lists, 'a', (old) => old.toReversed());
+    await update(lists, 'a', ([first, second]) => [first, { ...second, n: 3 }]);
+    expect(await texts.get('a')).toBe(textOf(['2', '2.50', 2], ['1', rate, 3]));
+    const counted = (old: Any[]) => old.map((line) => ({ ...line, n: 0 }));
+    await expect(update(lists, 'a', counted)).rejects.toThrow('several long integers');
+    await texts.put('a', `[{"rate":${rate},"n":1},{"rate":2.50,"n":2}]`);
+    await update(lists, 'a', counted);
+    expect(await texts.get('a')).toBe(`[{"rate":${rate},"n":0},{"rate":2.50,"n":0}]`);
+  });
 });
 
 test('an update drops the fields of the variant that it leaves', async () => {

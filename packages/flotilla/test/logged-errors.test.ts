@@ -59,6 +59,11 @@ describe('a logged error shows no stored value', () => {
     [`Invalid enum value. Expected 'a', received '${secret}'`, "Invalid enum value. Expected 'a'"],
     [`pin must be an email address (was "${secret}")`, 'pin must be an email address'],
     [`pin ("${secret}") must be...`, 'pin must be...'],
+    [`pin must be a \`number\` type, but the final value was: \`"${secret}"\`.`, 'pin must be a `number` type'],
+    [`pin must match the configured type. The validated value was: \`"${secret}"\`.`, 'pin must match the configured'],
+    [`pin tuple value has too few items, but got 1 for value: \`[\n"${secret}"]\``, 'pin tuple value has too few'],
+    [`"pin" with value "${secret}" fails to match the required pattern: /a/`, '"pin" fails to match the required'],
+    [`"pin" with value "${secret}" matches the inverted pattern: /a/`, '"pin" matches the inverted pattern'],
     ['Invalid input: expected string, received number', 'Invalid input: expected string, received number'],
   ])('of a schema that says %s', async (message, shown) => {
     const db = await openMemory();

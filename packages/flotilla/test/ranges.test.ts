@@ -162,7 +162,7 @@ test('a collection has a schema and a typed tuple key together', async () => {
   const entry = await db.transaction((tx) => tx.in(notes).getEntry(['red', 1]));
   expectTypeOf(entry?.key).toEqualTypeOf<[string, number] | undefined>();
   expect(entry?.value).toEqual({ n: 0 });
-  const checked = db.collection<Note, [string]>('typed', { keys: 'tuple', values: schema, updateSchema: schema });
+  const checked = db.collection<Note, [string]>('typed', { keys: 'tuple', values: schema });
   // @ts-expect-error The key has the wrong part.
   await checked.get([1]);
 });

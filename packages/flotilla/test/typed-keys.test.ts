@@ -31,7 +31,7 @@ test('a schema types the keys, beside a schema of the values', async () => {
   expectTypeOf(db.collection('t', { keys, values: 'text' }).keys).returns.toEqualTypeOf<AsyncGenerator<Key>>();
   expectTypeOf(db.collection('t', { keys }).get).parameter(0).toEqualTypeOf<Key>();
   expectTypeOf(db.collection<Line>('t', { keys }).get).returns.resolves.toEqualTypeOf<Line | undefined>();
-  expectTypeOf(db.collection('t', { keys, schema: Line, updateSchema: Line }).get)
+  expectTypeOf(db.collection('t', { keys, schema: Line }).get)
     .parameter(0)
     .toEqualTypeOf<Key>();
   // @ts-expect-error: the schema describes no tuple

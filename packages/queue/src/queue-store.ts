@@ -29,7 +29,7 @@ import { limits } from './queue-limits.ts';
 import { prefixOf } from './queue-records.ts';
 
 /** How the values of a queue's jobs are given and returned. The choice is the program's, and is not stored. */
-export type QueueOptions = Omit<CollectionOptions, 'keys' | 'updateSchema'>;
+export type QueueOptions = Omit<CollectionOptions, 'keys'>;
 
 type EditOptions = CollectionCallOptions & { readonly attempts?: number };
 

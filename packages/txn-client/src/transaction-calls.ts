@@ -1,6 +1,7 @@
 import type { CloseOptions } from '@flotilla/runtime';
 import type { LockOptions } from './begin-options.ts';
 import type { DataInput } from './data-codec.ts';
+import type { DependentValue } from './dependent-values.ts';
 import type { KeysOrRange } from './patch-buffer.ts';
 import type { KeyPatch } from './patched-key.ts';
 import type { ReadView, ViewReader } from './read-view.ts';
@@ -29,12 +30,15 @@ export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPage' | 'r
     >
   >;
 
+/** What a transaction can put under a key. */
+export type WrittenValue = Uint8Array | DependentValue;
+
 /** Reads, writes and locks the stored keys of collections in one transaction. */
 export interface EntryAccess {
   /** A promise while values that were written before are still being checked. The reader shows the patches of the keys that are named, or lie in the range, and so reads those keys. */
   readonly reader: (of?: KeysOrRange) => PairReader | Promise<PairReader>;
-  /** `name` is the key's `keyText`, if the caller has that. `early` is as large as a promised value, and counts in its place meanwhile. */
-  write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined, name?: string, early?: Uint8Array): void;
+  /** `name` is the key's `keyText`, if the caller has that. A dependent value makes the transaction read the key, after its earlier writes. */
+  write(key: Uint8Array, value: WrittenValue | Promise<WrittenValue> | undefined, name?: string): void;
   patch?(key: Uint8Array, patch: KeyPatch): void;
   lock(key: Uint8Array, options: LockOptions): Promise<Uint8Array | undefined>;
   /** @throws {TransactionError} with code `transactionTooLarge` for more keys than `lockMany` may be given. */

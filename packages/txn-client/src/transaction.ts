@@ -7,6 +7,7 @@ import type { BytePair } from './byte-pair.ts';
 import { checkedIterable, type Many } from './checked-iterable.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
+import { type DependentValue, ReplacedValues } from './dependent-values.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import { checkLockCount, LockingReads } from './locking-reads.ts';
 import { optionCheck } from './option-check.ts';
@@ -14,7 +15,7 @@ import type { KeysOrRange } from './patch-buffer.ts';
 import type { KeyPatch } from './patched-key.ts';
 import { ownScanOptions, type Pair, type ScanOptions } from './read-view.ts';
 import type { ReadRange, UsedKeys } from './reserved-keys.ts';
-import type { EntryAccess, PairReader, Transaction } from './transaction-calls.ts';
+import type { EntryAccess, PairReader, Transaction, WrittenValue } from './transaction-calls.ts';
 import { TransactionEnd } from './transaction-end.ts';
 import type { TransactionError } from './transaction-error.ts';
 import { TransactionReads } from './transaction-reads.ts';
@@ -48,6 +49,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #choice: ReadRange | undefined;
   /** Counts the writes that wait for their turn, so that those cannot pile up beyond the limits. */
   #waiting: WriteBuffer | undefined;
+  #replaced: ReplacedValues | undefined;
   #hasPatches = false;
 
   constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, deps: ClientDependencies) {
@@ -104,7 +106,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#entries ??= {
       reader: (of) => this.#readerOf(of),
       patch: (key, patch) => this.#patch(key, patch),
-      write: (key, value, name, early) => this.#writeInTurn(key, value, name, early),
+      write: (key, value, name) => this.#writeInTurn(key, value, name),
       lock: (key, options) => this.#lockEntries([key], options).then(([value]) => value),
       checkLockCount: (count) => checkLockCount(count, this.#run.deps.config),
       lockMany: (keys, options) => this.#lockEntries(keys, options),
@@ -273,35 +275,46 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   /**
-   * Keeps the order of writes while a value is still being checked, or a key's earlier write is still to be patched. A refusal reaches the next
-   * read, and the commit. `early` is as large as the value that is promised.
+   * Keeps the order of writes while a value is still being checked or waits for a read, or a key's earlier write is still to be patched. A
+   * refusal reaches the next read, and the commit.
    */
-  #writeInTurn(
-    key: Uint8Array,
-    value: Uint8Array | Promise<Uint8Array> | undefined,
-    name?: string,
-    early?: Uint8Array,
-  ): void {
+  #writeInTurn(key: Uint8Array, value: WrittenValue | Promise<WrittenValue> | undefined, name?: string): void {
     const { deps, open, patches } = this.#run;
-    if (open.writing === undefined && !types.isPromise(value) && !patches.followWrite(key)) {
+    const isReady = value === undefined || types.isUint8Array(value);
+    if (open.writing === undefined && isReady && !patches.followWrite(key)) {
       this.#writeStored(key, value, name);
       return;
     }
     this.#run.useToWrite();
     open.noteWrite();
     this.#waiting ??= new WriteBuffer(deps.config);
-    const waiting = this.#waiting;
-    const count = (bytes: Uint8Array | undefined): Uint8Array | undefined => {
-      waiting.set(key, bytes);
-      return bytes;
+    this.#replaced ??= new ReplacedValues((keys) => this.#reads.view().readPairs(keys));
+    const [waiting, replaced] = [this.#waiting, this.#replaced];
+    const count = (late: WrittenValue | undefined): WrittenValue | undefined => {
+      waiting.set(key, isDependent(late) ? late.ifAbsent : late);
+      if (isDependent(late)) replaced.want(key);
+      return late;
     };
-    if (early !== undefined) count(early);
     const counted = types.isPromise(value) ? value.then(count) : count(value);
-    open.writing = Promise.all([open.writing, counted]).then(async ([, bytes]) => {
+    open.writing = Promise.all([open.writing, counted]).then(async ([, late]) => {
       if (patches.followWrite(key)) await patches.applyToWrites(key);
+      const bytes = isDependent(late) ? await this.#valueOver(key, late, replaced) : late;
       waiting.forget(keyText(key));
       this.#set(key, bytes);
     });
     open.writing.catch(() => {});
   }
+
+  /** Runs in the write's turn, when all earlier writes are in place and no later one is. */
+  async #valueOver(key: Uint8Array, value: DependentValue, replaced: ReplacedValues): Promise<Uint8Array> {
+    const { patches, writes } = this.#run;
+    if (this.#hasPatches) await patches.catchUp([key], (keys) => this.#reads.view().readPairs(keys));
+    const own = writes.get(key);
+    const present = own === undefined ? await replaced.take(key) : own.value;
+    return present === undefined ? value.ifAbsent : value.over(present);
+  }
+}
+
+function isDependent(value: WrittenValue | undefined): value is DependentValue {
+  return value !== undefined && !types.isUint8Array(value);
 }

@@ -13,7 +13,7 @@ const outputs: Readonly<Record<string, string>> = {
   'README.md 3': 'Endurance\n',
   'packages/flotilla/docs/changes.md 1': 'channel deck has 1\nmessage 1 says ahoy\n',
   'packages/flotilla/docs/collections.md 1': '1042 Endurance\n',
-  'packages/flotilla/docs/collections.md 2': '{ price: 1250 }\n',
+  'packages/flotilla/docs/collections.md 2': "{ name: 'Rope', cents: 1250, sold: 0 }\n",
   'packages/flotilla/docs/collections.md 3': 'false\n',
   'packages/flotilla/docs/collections.md 4': '1\n1\n',
   'packages/flotilla/docs/collections.md 5': 'rope 2\n',

@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import {
+  type BufferedWrite,
   type BytePair,
   checkedIterable,
   checkWriteSize,
@@ -9,21 +10,22 @@ import {
   type TransactionConfig,
   TransactionError,
   WriteBuffer,
+  type WrittenValue,
 } from '@flotilla/txn-client';
 import { checkOptions, invalid, shown } from '../call-options.ts';
+import { andThen } from '../values/value-schema.ts';
 import type { BatchWrite } from './batch-write.ts';
 import type { CollectionShape } from './collection-shape.ts';
 import { ConditionError } from './condition-error.ts';
-import { keepingExpiry } from './entry-change.ts';
+import { valueIfAbsent } from './entry-change.ts';
 import { formatVersion, parseVersion } from './version.ts';
 import { expiryOfWrite, expiryOptions } from './write-expiry.ts';
 
 /** A write of a batch as it is stored. */
 export interface StoredWrite {
   readonly key: Uint8Array;
-  readonly value: Uint8Array | undefined;
+  readonly value: WrittenValue | undefined;
   readonly ifVersion: string | null | undefined;
-  readonly keepsExpiry: boolean;
 }
 
 const fieldsOf = {
@@ -61,15 +63,16 @@ export function storedWrites<Value, Key>(
 /** Checks each write against a transaction's limits. A key counts once, which matters only to a batch that would otherwise be too large. */
 function counterWithin(limits: TransactionConfig): (write: StoredWrite) => StoredWrite {
   const distinct = new WriteBuffer(limits);
-  const uncounted: StoredWrite[] = [];
+  const uncounted: BufferedWrite[] = [];
   let [keys, bytes] = [0, 0];
   return (write) => {
-    checkWriteSize(write.key, write.value, limits);
-    uncounted.push(write);
+    const value = write.value && valueIfAbsent(write.value);
+    checkWriteSize(write.key, value, limits);
+    uncounted.push({ key: write.key, value });
     keys += 1;
-    bytes += write.key.length + (write.value?.length ?? 0);
+    bytes += write.key.length + (value?.length ?? 0);
     if (keys > limits.maxTransactionKeys || bytes > limits.maxTransactionBytes)
-      for (const { key, value } of uncounted.splice(0)) distinct.set(key, value);
+      for (const one of uncounted.splice(0)) distinct.set(one.key, one.value);
     return write;
   };
 }
@@ -87,14 +90,8 @@ function storedWrite<Value, Key>(
   const { ifVersion } = write;
   if (ifVersion !== undefined && ifVersion !== null) parseVersion('ifVersion', ifVersion);
   const key = shape.storedKey(write.key);
-  if (write.type === 'delete') {
-    shape.forgetRead(key);
-    return { key, ifVersion, value: undefined, keepsExpiry: false };
-  }
-  const expiry = expiryOfWrite('put', write);
-  const value = shape.storedValue(key, write.value, expiry);
-  const withValue = (bytes: Uint8Array) => ({ key, ifVersion, value: bytes, keepsExpiry: expiry.keeps });
-  return types.isPromise(value) ? value.then(withValue) : withValue(value);
+  if (write.type === 'delete') return { key, ifVersion, value: undefined };
+  return andThen(shape.storedValue(write.value, expiryOfWrite('put', write)), (value) => ({ key, ifVersion, value }));
 }
 
 function refusalAt(at: number, error: TransactionError): Promise<never> {
@@ -115,10 +112,7 @@ export async function applyBatch<Value, Key>(
     for await (const [{ ifVersion = null, key }, pair] of readInParts(conditions, (keys) => reader.readPairs(keys)))
       checkCondition(shape, key, ifVersion, pair);
   }
-  for (const { keepsExpiry, key, value } of writes) {
-    if (keepsExpiry && value !== undefined) writeKeepingExpiry(tx, key, value);
-    else tx.write(key, value);
-  }
+  for (const { key, value } of writes) tx.write(key, value);
 }
 
 /** @throws {ConditionError} unless the present entry has the version, or is absent for `null`. */
@@ -130,13 +124,4 @@ export function checkCondition<Value, Key>(
 ): void {
   const version = pair === undefined ? null : formatVersion(pair.commitTs ?? 0n, pair.startTs ?? 0n);
   if (version !== ifVersion) throw new ConditionError(shape.describe(key), ifVersion, pair && shape.entryOf(pair));
-}
-
-/** Writes a value with the expiry that its key has after the transaction's earlier writes. */
-export function writeKeepingExpiry(tx: EntryAccess, key: Uint8Array, value: Uint8Array | Promise<Uint8Array>): void {
-  const read = async () => (await tx.reader([key])).readPairs([key]);
-  const kept = Promise.all([value, read()]).then(([bytes, [present]]) => keepingExpiry(bytes, present));
-  // A transaction that has ended refuses the write, and nobody waits for its value.
-  kept.catch(() => {});
-  tx.write(key, kept, undefined, types.isPromise(value) ? undefined : value);
 }

@@ -1,9 +1,9 @@
-import { types } from 'node:util';
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import { copyToBuffer, utf8TextFrom } from '@flotilla/runtime';
-import type { BytePair } from '@flotilla/txn-client';
+import type { BytePair, WrittenValue } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import {
+  contentOf,
   contentStartOf,
   expiryOf,
   hasNumberText,
@@ -16,10 +16,10 @@ import {
 } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
 import { checkKey } from '../values/key-schema.ts';
-import { RecentReads } from '../values/recent-reads.ts';
+import { checkedValue } from '../values/schema-output.ts';
 import { withStoredDigits } from '../values/stored-digits.ts';
+import { checkNoneLeftOut, stripsFields, withStoredFields } from '../values/stripped-fields.ts';
 import { decodeTupleFrom, encodeTupleBehind, type TupleKey } from '../values/tuple-key.ts';
-import { type ChangeCall, lacksField, withUnknownFields } from '../values/unknown-fields.ts';
 import {
   bytesOfText,
   type ContentCodec,
@@ -29,9 +29,7 @@ import {
   textOf,
   type ValueKind,
 } from '../values/value-codec.ts';
-import { altersPart, copyOf, objectsIn } from '../values/value-parts.ts';
-import { outputOfRead, revisedOutput, withUntouchedParts } from '../values/value-revision.ts';
-import { isSchema, outputOf, type SchemaResult, type ValueSchema } from '../values/value-schema.ts';
+import { andThen, isSchema, outputOf, runSchema, type ValueSchema } from '../values/value-schema.ts';
 import type { Entry } from './entry.ts';
 import type { Bound, RangeBounds } from './key-range.ts';
 import {
@@ -56,8 +54,6 @@ export type CollectionOptions = {
   readonly values?: ValueKind | undefined;
   /** A schema for values that are not stored as JSON. */
   readonly schema?: ValueSchema | undefined;
-  /** Checks the results of `update`, `increment` and `patch` in the place of the other schema. It describes values as they are stored. */
-  readonly updateSchema?: ValueSchema | undefined;
   /** Lets leaders apply patches although the collection has a schema, which then checks no patch. */
   readonly uncheckedPatches?: boolean | undefined;
   /** `'text'` unless given. A schema describes tuples, and checks the key of each call. */
@@ -66,14 +62,12 @@ export type CollectionOptions = {
 
 /** The change of which a value is the result. */
 export interface Revision {
-  readonly call: ChangeCall;
+  readonly call: 'update' | 'rewrite' | 'patch';
   /** The key and the value of the entry as they are stored. An absent entry has no value. */
   readonly key: Uint8Array;
   readonly stored: Uint8Array | undefined;
   /** Applies the same change to another copy of the stored value, which only a patch can do. */
   readonly repeat?: (before: unknown) => unknown;
-  /** What `objectsOf` gave for the argument of the change's function, before that ran. */
-  readonly handed?: readonly object[] | undefined;
   /** May refuse what the schema has made of the value. */
   readonly checkOutput?: (output: unknown) => void;
 }
@@ -104,16 +98,6 @@ const keyCodecs = {
 
 type Content = string | Uint8Array;
 
-/** A stored key, and the bytes that hold the content of its value from a position on. */
-interface ReadContent {
-  readonly key: Uint8Array;
-  readonly bytes: Uint8Array;
-  readonly from: number;
-}
-
-/** The values that were read under a schema, with the names of their collections. They are the schema's output, and no input. */
-const readValues = new WeakMap<object, ReadContent & { readonly name: string }>();
-
 /** With the longest name this stays below the limit of a transactional key. */
 const maxKeyBytes = 7 * 1024;
 
@@ -137,8 +121,6 @@ export class CollectionShape<Value, Key> {
   readonly #keySchema: ValueSchema | undefined;
   readonly #values: ContentCodec;
   readonly #schema: ValueSchema | undefined;
-  readonly #updateSchema: ValueSchema | undefined;
-  readonly #recentReads: RecentReads | undefined;
 
   /** @throws {TransactionError} with code `invalidArgument`. */
   constructor(name: string, options: CollectionOptions = {}) {
@@ -151,15 +133,18 @@ export class CollectionShape<Value, Key> {
       throw invalid(`name: a collection's name has 1 to ${maxCollectionNameLength} characters, got ${shown(name)}`);
     }
     bytesOfText('name', name);
+    if ((options as { updateSchema?: unknown } | null)?.updateSchema !== undefined) {
+      const advice = 'give the schema of the stored values as schema, and convert values before the write';
+      throw invalid(`updateSchema: one schema checks all writes; ${advice}`);
+    }
     checkOptions('collection', options, {
       values: true,
       schema: true,
-      updateSchema: true,
       uncheckedPatches: true,
       keys: true,
       indexes: true,
     });
-    const { keys: givenKeys = 'text', uncheckedPatches = false, updateSchema, values = 'json' } = options;
+    const { keys: givenKeys = 'text', uncheckedPatches = false, values = 'json' } = options;
     if (typeof uncheckedPatches !== 'boolean')
       throw invalid(`uncheckedPatches: must be true or false, got ${shown(uncheckedPatches)}`);
     const keys = isSchema(givenKeys) ? 'tuple' : givenKeys;
@@ -169,24 +154,19 @@ export class CollectionShape<Value, Key> {
     if (schema !== undefined && !isSchema(schema))
       throw invalid(`schema: must be a Standard Schema, got ${shown(schema)}`);
     if (isSchema(values) && schema !== values) throw invalid('schema: cannot be combined with a schema in values');
-    if (updateSchema !== undefined && !isSchema(updateSchema))
-      throw invalid(`updateSchema: must be a Standard Schema, got ${shown(updateSchema)}`);
     this.name = name;
     this.hasTextKeys = keys === 'text';
     this.keyKind = keys;
     this.hasOwnCodec = typeof values !== 'string' && !isSchema(values);
     this.hasJsonValues = values === 'json' || isSchema(values);
-    this.valueRules = [values, schema, updateSchema];
+    this.valueRules = [values, schema];
     this.#prefix = collectionPrefix(name);
     this.#keys = keyCodecs[keys];
     this.#keySchema = isSchema(givenKeys) ? givenKeys : undefined;
     this.#values = contentCodecOf(values);
     this.#schema = schema;
-    this.#updateSchema = updateSchema;
-    this.#recentReads = schema && RecentReads.of(schema);
-    this.hasPlainNumbers =
-      (schema ?? updateSchema) === undefined && typeof values === 'string' && values !== 'structured';
-    const isChecked = this.hasOwnCodec || ((schema ?? updateSchema) !== undefined && !uncheckedPatches);
+    this.hasPlainNumbers = schema === undefined && typeof values === 'string' && values !== 'structured';
+    const isChecked = this.hasOwnCodec || (schema !== undefined && !uncheckedPatches);
     if (values !== 'text' && values !== 'bytes') this.patchedBy = isChecked ? 'client' : 'leader';
   }
 
@@ -210,78 +190,51 @@ export class CollectionShape<Value, Key> {
     return stored;
   }
 
-  /** Whether a schema checks the values of `put`. */
+  /** Whether a schema checks the values. */
   get hasSchema(): boolean {
     return this.#schema !== undefined;
   }
 
-  /** Copies the value at once, unless its schema is asynchronous. `seen` is the key's stored value, if the writer's transaction has read it. */
-  storedValue(
-    key: Uint8Array,
-    value: unknown,
-    expiry: WriteExpiry,
-    seen?: Uint8Array,
-  ): Uint8Array | Promise<Uint8Array> {
-    return andThen(this.content(value, key, seen), (content) => {
-      this.forgetRead(key);
-      return withExpiry(content, expiry);
+  /**
+   * What a `put` stores. That depends on the key's present entry if the expiry is kept, or if the schema strips a field of the value. Copies the
+   * value at once, and returns a promise only for an asynchronous schema.
+   */
+  storedValue(value: unknown, expiry: WriteExpiry): WrittenValue | Promise<WrittenValue> {
+    const schema = this.#schema;
+    if (schema === undefined) return putValue(this.#encode(value), expiry);
+    return andThen(checkedValue(schema, value), ({ given, output }) => {
+      const content = this.#encode(output);
+      if (!stripsFields(given, output)) return putValue(content, expiry);
+      const ifAbsent = withExpiry(content, expiry);
+      const over = (present: Uint8Array) => {
+        // The caller may have changed a Date or bytes of the output meanwhile.
+        const own = this.hasOwnCodec ? output : this.#decodeIfPossible(ifAbsent);
+        return andThen(withStoredFields(schema, this.#decodeIfPossible(present), given, own), (whole) =>
+          withExpiry(whole === own ? contentOf(ifAbsent) : this.#encode(whole), expiry, present),
+        );
+      };
+      return { ifAbsent, over };
     });
   }
 
-  /** For a key that the program replaces or deletes. What it puts there next is new input, unless it reads the key again. */
-  forgetRead(key: Uint8Array): void {
-    this.#recentReads?.forget(key);
-  }
-
-  /** Checks and encodes a value. Only an asynchronous schema, or one that changes a value which was read, gives a promise. */
-  content(value: unknown, key?: Uint8Array, seen?: Uint8Array): Content | Promise<Content> {
+  /** Checks and encodes the value of a job. That passes its schema only once, so the schema may convert it. */
+  content(value: unknown): Content | Promise<Content> {
     if (this.#schema === undefined) return this.#encode(value);
+    return andThen(runSchema(this.#schema, value), (result) => this.#encode(outputOf(result)));
+  }
+
+  /** Checks and encodes a value that a change has made of the stored one, by the rules of `put`. Its numbers also keep their stored digits. */
+  async revisedContent(value: unknown, { call, checkOutput, key, repeat, stored }: Revision): Promise<Content> {
     const schema = this.#schema;
-    const read = readValues.get(value as object);
-    const wasRead = read?.name === this.name;
-    let source: ReadContent | undefined = key && seen && { key, bytes: seen, from: contentStartOf(seen) };
-    if (wasRead && key !== undefined && compareKeys(read.key, key) === 0) source = read;
-    const stored = source && (() => this.#decodeIfPossible(source));
-    const encode = (result: SchemaResult<unknown>): Content | Promise<Content> => {
-      const output = outputOf(result);
-      if (!wasRead && stored === undefined) {
-        const bytes = key && this.#recentReads?.contentOf(key, () => altersPart(value, output));
-        if (!bytes) return this.#encode(output);
-        const checked = outputOfRead(schema, value, output, () => this.#decodeIfPossible({ key, bytes, from: 0 }));
-        return andThen(checked, () => this.#encode(output));
-      }
-      const isStripped = stored !== undefined && lacksField(value, output);
-      const whole = isStripped
-        ? withUnknownFields(schema, 'put', { stored: stored(), given: copyOf(value), output })
-        : output;
-      return andThen(whole, (late) =>
-        andThen(outputOfRead(schema, value, output, wasRead ? undefined : stored), () => this.#encode(late)),
-      );
-    };
-    const result = schema['~standard'].validate(value);
-    return 'then' in result ? Promise.resolve(result).then(encode) : encode(result);
-  }
-
-  /** The objects of a decoded value, by which `revisedContent` knows them after a change. Without a schema it needs none. */
-  objectsOf(value: unknown): readonly object[] | undefined {
-    return (this.#updateSchema ?? this.#schema) && objectsIn(value);
-  }
-
-  /** As `content`, for a value that a change has made. What the change has left alone stays as it is stored. */
-  async revisedContent(value: unknown, { call, checkOutput, handed, key, repeat, stored }: Revision): Promise<Content> {
-    const schema = this.#updateSchema ?? this.#schema;
     let result = value;
     if (schema !== undefined) {
-      // The change may have altered the value that it was given.
-      const before = stored && this.decode(key, stored);
-      const output =
-        this.#updateSchema === undefined
-          ? await revisedOutput(schema, before, value)
-          : outputOf(await schema['~standard'].validate(copyOf(value)));
+      const { given, output } = await checkedValue(schema, value);
       checkOutput?.(output);
-      const versions = { stored: before, given: value, output, handed };
-      if (stored !== undefined) versions.output = await withUntouchedParts(schema, versions, call === 'patch');
-      result = stored === undefined ? output : await withUnknownFields(schema, call, versions);
+      const isStripped = stripsFields(given, output);
+      // The change may have altered the value that it got.
+      const before = stored && (isStripped || call === 'update') ? this.decode(key, stored) : undefined;
+      if (call === 'update') await checkNoneLeftOut(schema, before, value);
+      result = isStripped ? await withStoredFields(schema, before, given, output) : output;
     }
     const text = stored && this.#values.isAsIndexed && utf8TextFrom(stored, contentStartOf(stored));
     if (!text || !hasNumberText(text)) return this.#encode(result);
@@ -366,9 +319,7 @@ export class CollectionShape<Value, Key> {
 
   /** The value of a pair, which may have been decoded already. */
   valueIn({ decoded, key, value }: DecodedPair): Value {
-    return decoded === undefined
-      ? this.decode(key, value)
-      : (this.#noteRead(decoded, key, value, contentStartOf(value)) as Value);
+    return decoded === undefined ? this.decode(key, value) : (decoded as Value);
   }
 
   /** A stored value, if the collection reads it as its indexes do, so that one decoding serves both. Otherwise `undefined`. */
@@ -382,7 +333,7 @@ export class CollectionShape<Value, Key> {
 
   decodeContent(storedKey: Uint8Array, content: Uint8Array, from = 0): Value {
     try {
-      return this.#noteRead(this.#values.decode(content, from), storedKey, content, from) as Value;
+      return this.#values.decode(content, from) as Value;
     } catch (error) {
       throw this.#unreadable(storedKey, error);
     }
@@ -415,17 +366,10 @@ export class CollectionShape<Value, Key> {
     return expiresAtMs === undefined ? entry : { ...entry, expiresAt: new Date(expiresAtMs) };
   }
 
-  #noteRead(value: unknown, key: Uint8Array, bytes: Uint8Array, from: number): unknown {
-    this.#recentReads?.note(key, bytes, from);
-    if (this.#schema !== undefined && typeof value === 'object' && value !== null)
-      readValues.set(value, { name: this.name, key, bytes, from });
-    return value;
-  }
-
   /** A put may replace a value that the collection cannot read. */
-  #decodeIfPossible({ bytes, from }: ReadContent): unknown {
+  #decodeIfPossible(stored: Uint8Array): unknown {
     try {
-      return this.#values.decode(bytes, from);
+      return this.#values.decode(stored, contentStartOf(stored));
     } catch {
       return undefined;
     }
@@ -448,11 +392,9 @@ export class CollectionShape<Value, Key> {
   }
 }
 
-function andThen<Early, Result>(
-  value: Early | Promise<Early>,
-  next: (value: Early) => Result | Promise<Result>,
-): Result | Promise<Result> {
-  return types.isPromise(value) ? (value as Promise<Early>).then(next) : next(value);
+function putValue(content: Content, expiry: WriteExpiry): WrittenValue {
+  const ifAbsent = withExpiry(content, expiry);
+  return expiry.keeps ? { ifAbsent, over: (present) => withExpiry(contentOf(ifAbsent), expiry, present) } : ifAbsent;
 }
 
 function behindPrefix(encode: (field: string, key: unknown) => Uint8Array): typeof encodeTupleBehind {

@@ -1,11 +1,10 @@
 // The writes that depend on the entry as it is. A collection and a transaction run the same changes, each in its own way.
 
 import { types } from 'node:util';
-import { isPlainObject } from '@flotilla/runtime';
-import { type BytePair, TransactionError } from '@flotilla/txn-client';
-import { contentOf, incremented } from '@flotilla/txn-format';
+import { type BytePair, TransactionError, type WrittenValue } from '@flotilla/txn-client';
+import { incremented } from '@flotilla/txn-format';
 import { invalid, shown, shownKind } from '../call-options.ts';
-import { isSameValue } from '../temporal-parts.ts';
+import { elementsOf, isRecord } from '../values/value-parts.ts';
 import type { Home } from './collection-home.ts';
 import type { CollectionShape } from './collection-shape.ts';
 import { type Increment, placeOf, refusalError } from './increment-bounds.ts';
@@ -39,29 +38,36 @@ export function updating<Value, Key>(
   if (typeof change !== 'function') throw invalid(`update: expected a function, got ${shown(change)}`);
   return async (present) => {
     const given = present && shape.decode(key, present.value);
-    const handed = shape.objectsOf(given);
     const next = await (guarded ? runAsClosure(guarded, 'update', () => change(given)) : change(given));
     if (next === deleteEntry || (next === undefined && present === undefined)) return undefined;
     if (next === undefined) {
       const advice = "return the new value, or deleteEntry (which 'flotilla' exports) to delete the entry";
       throw invalid(`update of ${shape.describe(key)}: the function has returned undefined; ${advice}`);
     }
-    // A function that ignores its argument replaces the value on purpose. A parameter with a default does not count in `length`.
-    const usesArgument = () => change.length > 0 || !isSameValue(given, present && shape.decode(key, present.value));
-    if (isCollapsed(given, next) && usesArgument()) {
-      const cause = `the function has returned ${shownKind(next)} in the place of an object`;
-      const advice = 'return the whole value, as in (old) => ({ ...old, n: old.n + 1 }), or replace it with put';
-      throw invalid(`update of ${shape.describe(key)}: ${cause}; ${advice}`);
-    }
-    const content = await shape.revisedContent(next, { call: 'update', key, stored: present?.value, handed });
+    checkStillObject('update', shape, key, given, next);
+    const content = await shape.revisedContent(next, { call: 'update', key, stored: present?.value });
     return withExpiry(content, expiry, present?.value);
   };
 }
 
-/** Whether a value with parts would give way to one without, as by `(user) => user.n++`. */
-export function isCollapsed(given: unknown, next: unknown): boolean {
-  const hasParts = isPlainObject(given) || Array.isArray(given) || types.isMap(given) || types.isSet(given);
-  return hasParts && (typeof next !== 'object' || next === null);
+/**
+ * An object may become only an object, and an array, a Map or a Set no primitive, as they would by `(user) => user.n++`. Where there is a
+ * schema, that decides.
+ */
+export function checkStillObject<Value, Key>(
+  call: 'update' | 'rewrite',
+  shape: CollectionShape<Value, Key>,
+  key: Uint8Array,
+  given: unknown,
+  next: unknown,
+): void {
+  if (shape.hasSchema) return;
+  const isPrimitive = typeof next !== 'object' || next === null;
+  if (isRecord(given) ? isRecord(next) : !isPrimitive || elementsOf(given) === undefined) return;
+  const cause = `the function has returned ${shownKind(next)} in the place of an object`;
+  const unchanged = call === 'rewrite' ? ', or undefined to leave the entry as it is' : '';
+  const advice = `return the whole value, as in (old) => ({ ...old, n: old.n + 1 })${unchanged}. A value of another type needs put, or a schema that accepts it`;
+  throw invalid(`${call} of ${shape.describe(key)}: ${cause}; ${advice}`);
 }
 
 /** The change of `increment`, by the rules that a leader has for it. */
@@ -89,7 +95,7 @@ export function rethrowFor(subject: string, error: unknown): never {
   throw new TransactionError(code, `${subject}: ${message}`, { cause, issues });
 }
 
-/** A stored value with the expiry of the present entry, as `put` with `keepTtl` writes it. */
-export function keepingExpiry(value: Uint8Array, present: BytePair | undefined): Uint8Array {
-  return withExpiry(contentOf(value), { keeps: true }, present?.value);
+/** What a `put` stores under a key that is absent. */
+export function valueIfAbsent(value: WrittenValue): Uint8Array {
+  return types.isUint8Array(value) ? value : value.ifAbsent;
 }

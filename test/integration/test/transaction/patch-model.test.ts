@@ -66,7 +66,7 @@ test.each([
   { way: 'JSON in one region', seed: 1, options: {} },
   { way: 'structured values', seed: 2, options: { values: 'structured' } },
   { way: 'two regions', seed: 3, options: {}, isCut: true },
-  { way: 'an asynchronous schema', seed: 4, options: { updateSchema: passingAll, schema: passingAll } },
+  { way: 'an asynchronous schema', seed: 4, options: { schema: passingAll } },
 ])('patches do what the model does, with $way', async ({ isCut, options, seed }) => {
   await using cluster = await TestCluster.start(1);
   if (isCut) await cluster.orders.split(clusterKeyOf(Buffer.concat([collectionPrefix('values'), Buffer.from('b')])));
