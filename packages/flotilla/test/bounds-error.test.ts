@@ -23,11 +23,11 @@ describe.each(['open', 'connect'] as const)('under %s', (name) => {
     await stock.put(rope, 5);
     const calls = [
       () => stock.increment(oar, -1, { min: 0 }),
-      () => stock.patch(oar, { increment: -1, min: 0 }),
+      () => stock.patch(oar, { increment: -1, min: 0, initial: 0 }),
       () => db.transaction((tx) => tx.in(stock).increment(oar, -1, { min: 0 })),
       () =>
         db.transaction(async (tx) => {
-          for (const key of [rope, oar]) tx.in(stock).patch(key, { increment: -1, min: 0 });
+          for (const key of [rope, oar]) tx.in(stock).patch(key, { increment: -1, min: 0, initial: 0 });
         }),
     ];
     for (const call of calls)

@@ -55,18 +55,23 @@ describe.each(Object.entries(ways))('as a %s', (way, { patch, update }) => {
   });
 
   test.each([{}, { schema: z.any() }, { values: 'structured' }])(
-    'only increment and initial let a patch create an entry, with %o',
+    'only initial lets a patch create an entry, with %o',
     async (options) => {
       const sessions: Handle = db.collection(`sessions ${way}`, options as object);
       await sessions.clear();
       await sessions.put('expired', { user: 'ada' }, { expiresAt: new Date(0) });
       for (const key of ['absent', 'expired']) {
-        for (const refused of [{ set: { seenAt: 1 } }, { remove: ['user'] }, { increment: {}, set: { seenAt: 1 } }])
+        for (const refused of [
+          { set: { seenAt: 1 } },
+          { remove: ['user'] },
+          { increment: { hits: 1 } },
+          { increment: 1 },
+        ])
           await expect(patch(sessions, key, refused)).rejects.toMatchObject({ code: 'notFound' });
       }
       expect(await sessions.count()).toBe(0);
       await patch(sessions, 'absent', { set: { seenAt: 1 }, initial: {} });
-      await patch(sessions, 'expired', { increment: { n: 1 } });
+      await patch(sessions, 'expired', { increment: { n: 1 }, initial: {} });
       expect(await sessions.getMany(['absent', 'expired'])).toEqual([{ seenAt: 1 }, { n: 1 }]);
     },
   );

@@ -28,7 +28,7 @@ const maxKeptBytes = 16 * 1024 * 1024;
  *
  * | case                                                      | who applies the patches                                                  |
  * | --------------------------------------------------------- | ------------------------------------------------------------------------ |
- * | a leader has left them to the client, or is of 0.8        | the client, under locks                                                  |
+ * | a leader has left them to the client, or may mean absence | the client, under locks                                                  |
  * | a schema or a codec has to run, or the patches are large  | the client, under locks                                                  |
  * | the commit needs several requests, with its checked reads | the client, under locks                                                  |
  * | the rows of a patched entry may lie in another region     | the client, under locks                                                  |

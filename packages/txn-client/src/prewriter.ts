@@ -2,7 +2,7 @@ import { DamagedDataError } from '@flotilla/client';
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { assert, isOverloaded } from '@flotilla/runtime';
-import { isUnknownForm, laterOf, leaderTimestamp, timestampAfter } from '@flotilla/txn-format';
+import { laterOf, leaderTimestamp, mayMeanAbsence, timestampAfter } from '@flotilla/txn-format';
 import { maxBatchItems } from './batching.ts';
 import type { CallTime } from './call-time.ts';
 import { liesIn } from './checked-reads.ts';
@@ -229,7 +229,7 @@ export class Prewriter {
         const mayHaveLocks = this.#mayHaveLocksBeside(items);
         const [{ refusedPatch }] = response.errors as readonly [kvrpcpb.KeyError];
         const refusal =
-          response.needsLocks || isUnknownForm(refusedPatch)
+          response.needsLocks || mayMeanAbsence(refusedPatch)
             ? new PatchesLeftError()
             : refusedPatch && this.#plan.patches?.errorOf(refusedPatch);
         if (refusal !== undefined) throw this.#giveUp(refusal, mayHaveLocks);

@@ -28,7 +28,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `fenced`: a later holder of the lock has committed a fenced transaction, or another process has taken a step of `migrate` over.
  * - `duplicate`: two entries would have the same fields in a unique index, or a queue already has a job's id.
  * - `outOfBounds`: the sum of an increment or a patch would lie below its `min` or above its `max`.
- * - `notFound`: a patch with neither `increment` nor `initial` has found its key absent or expired.
+ * - `notFound`: a patch without `initial` has found its key absent or expired.
  * - `outdated`: the data have been through a step of `migrate` that is later than all of the program's, and not `compatible`.
  * - `aborted`: an operator has ended the transaction, with `flotilla transaction abort` or in the console.
  * - `unsupported`: the cluster has nodes of an earlier release, which lacks what the call needs.

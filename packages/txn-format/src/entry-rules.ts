@@ -2,7 +2,7 @@
 // a client where the collection has indexes.
 import { kvrpcpb } from '@flotilla/protocol';
 import { contentOf, expiryOf, numberIn, storedValue, withFixedExpiry } from './entry-value.ts';
-import { applyPatch, type Patched, type Sum } from './patches/patch.ts';
+import { applyPatch, type Patched, type Sum, zeroFor } from './patches/patch.ts';
 import { patchStored } from './patches/stored-patch.ts';
 
 /** An entry as it is stored, with the timestamps of the write that made it. */
@@ -47,13 +47,14 @@ export function ruleOf(request: kvrpcpb.WriteEntryRequest): Rule {
   };
 }
 
-/** The patch that `increment` is, applied to a value. An absent one is `undefined`. */
+/** The patch that `increment` is, applied to a value. An absent one is `undefined`, and counts as 0. */
 export function incremented<Amount extends number | bigint>(
   present: unknown,
   by: Amount,
   bounds: Pick<Sum, 'min' | 'max'> | undefined,
 ): Patched<Amount> {
-  return applyPatch(present, { sums: [{ path: '', by, min: bounds?.min, max: bounds?.max }] }) as Patched<Amount>;
+  const sums = [{ path: '', by, min: bounds?.min, max: bounds?.max }];
+  return applyPatch(present, { sums, initial: zeroFor(sums) }) as Patched<Amount>;
 }
 
 /** Removes an entry that has expired. */

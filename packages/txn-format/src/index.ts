@@ -101,7 +101,7 @@ export {
   roundingReason,
 } from './patches/number-text.ts';
 export { absentReason, applyPatch, isPatchPath, type Patch, type PatchRefusal, type Sum } from './patches/patch.ts';
-export { isUnknownForm, packPatches, patchStored, type SentPatch, unpackPatches } from './patches/stored-patch.ts';
+export { mayMeanAbsence, packPatches, patchStored, type SentPatch, unpackPatches } from './patches/stored-patch.ts';
 export { queueCollectionPrefix } from './queue-name.ts';
 export { maxBatchGets, maxBatchScans } from './read-batch.ts';
 export { type NamedRange, type ReservationPlace, ReservationQueue, type ReservedKeys } from './reservation-queue.ts';

@@ -84,7 +84,7 @@ export function refusalError(call: 'patch' | 'increment', place: Place, refusal:
     return new BoundsError(place, value, exact(beyond.bigintBy, beyond.by), bounds, { call, path });
   }
   if (reason === absentReason) {
-    const advice = 'to create the entry, give the patch an initial value, such as initial: {}';
+    const advice = 'to create the entry, give the patch an initial value, such as initial: {}, or 0 for a number';
     return new TransactionError('notFound', `patch: ${place.text} is absent or has expired; ${advice}`);
   }
   return invalid(call === 'patch' ? `patch: ${place.text}: ${reason}` : `increment: ${reason}`);

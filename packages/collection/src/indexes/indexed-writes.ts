@@ -4,7 +4,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import type { CallTime } from '@flotilla/txn-client';
 import { TransactionError, toTransactionError } from '@flotilla/txn-client';
-import { type Decision, isUnknownForm } from '@flotilla/txn-format';
+import { type Decision, mayMeanAbsence } from '@flotilla/txn-format';
 import { type EntryWrite, type WrittenEntry, writeEntry } from '../entries/entry-calls.ts';
 import type { EntryChange } from '../entries/entry-change.ts';
 import type { LeftEntry } from '../entries/update-lines.ts';
@@ -21,8 +21,8 @@ type WritePath =
  * Why an earlier path has written nothing.
  *
  * - `indexes`: the leader has told of indexes that the client did not know.
- * - `obstacle`: a lock, a taken unique field or a changed entry was in the way, the rows were too much work for the leader, or the leader is of
- *   release 0.8 and does not know this form of patches.
+ * - `obstacle`: a lock, a taken unique field or a changed entry was in the way, the rows were too much work for the leader, or the leader's
+ *   refusal of a patch leaves its cause open.
  */
 type Setback = 'indexes' | 'obstacle';
 
@@ -77,7 +77,7 @@ export function writeAnyEntry(
 }
 
 function needsTransaction({ answer }: WrittenEntry): boolean {
-  return answer.needsTransaction === true || isUnknownForm(answer.refusedPatch);
+  return answer.needsTransaction === true || mayMeanAbsence(answer.refusedPatch);
 }
 
 /** Changes an entry in a transaction, and resolves with the stored value beside the outcome. */

@@ -23,7 +23,7 @@ export function entryPatch<Value, Key>(
   if (shape.patchedBy === 'client') return new CheckedPatch(shape, key, patch, expiry);
   checkDepths(shape, patch);
   checkBigints(shape, patch);
-  const { initial, remove, set, sums } = patch;
+  const { initial = null, remove, set, sums } = patch;
   const sent: SentPatch = { amounts: sums, set, remove, initial, ...(!expiry.keeps && { replacesExpiry: true }) };
   return new EncodedPatch(shape, key, withExpiry(shape.uncheckedContent(sent), expiry));
 }

@@ -77,7 +77,7 @@ export interface Patch<Value = unknown> {
   readonly min?: number | bigint | Amounts<FieldsOf<Value>> | undefined;
   /** The patch is refused if a sum would be greater than this. */
   readonly max?: number | bigint | Amounts<FieldsOf<Value>> | undefined;
-  /** The value to which the patch is applied if the key is absent. Without it, only a patch with `increment` creates an entry, from `{}` or 0. */
+  /** The value to which the patch is applied if the key is absent. Without it, the patch creates no entry. */
   readonly initial?: Value | undefined;
 }
 
@@ -87,7 +87,7 @@ export interface PatchCall<Value, Key> {
    * Changes fields of the key's newest value, exactly once, and resolves with the new value. `ttlMs` and `expiresAt` apply when the key is created.
    *
    * @throws {BoundsError} if a sum would lie beyond `min` or `max`.
-   * @throws {TransactionError} with code `notFound` if the key is absent, and the patch has neither `increment` nor `initial`.
+   * @throws {TransactionError} with code `notFound` if the key is absent, and the patch has no `initial`.
    */
   patch<Same = Value>(
     key: Key,

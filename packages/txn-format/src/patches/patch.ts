@@ -16,7 +16,7 @@ export interface Patch {
   readonly sums: readonly Sum[];
   readonly set?: Readonly<Record<string, unknown>> | undefined;
   readonly remove?: readonly string[] | undefined;
-  /** The value that is changed in the place of an absent one. Without it, only a patch with sums creates an entry, from 0 or `{}`. */
+  /** The value that is changed in the place of an absent one. Without it, and with `null`, the patch creates no entry. */
   readonly initial?: unknown;
 }
 
@@ -46,10 +46,9 @@ export function isPatchPath(path: unknown): path is string {
  */
 export function applyPatch(present: unknown, patch: Patch, checksBounds = true): Patched<unknown> {
   const { initial, remove, set, sums } = patch;
-  const start = present === undefined ? initial : present;
-  if (start === undefined && sums.length === 0) return refused(absentReason);
-  if (sums[0]?.path === '') return summed(start, sums[0], checksBounds);
-  const value = start === undefined ? {} : start;
+  const value = present === undefined ? (initial ?? undefined) : present;
+  if (value === undefined) return refused(absentReason);
+  if (sums[0]?.path === '') return summed(value, sums[0], checksBounds);
   if (!hasFields(value)) return refused("the key's value has no fields");
   for (const sum of sums) {
     const refusal = replace(value, sum.path, (before) => summed(before, sum, checksBounds));
@@ -73,6 +72,12 @@ export function applyPatch(present: unknown, patch: Patch, checksBounds = true):
     if (hasFields(holder)) delete holder[last];
   }
   return { value };
+}
+
+/** What sums begin from where they create an entry by themselves, as `increment` does. */
+export function zeroFor(sums: readonly Pick<Sum, 'by' | 'path'>[]): unknown {
+  if (sums[0]?.path !== '') return {};
+  return typeof sums[0].by === 'bigint' ? 0n : 0;
 }
 
 /** The refusal of a patch for any cause but a bound. */

@@ -1,20 +1,30 @@
 // A patch on its way to a leader has the form of a value (`entry-value.ts`). The header has the expiry of a new entry. The content is a
 // `SentPatch`, as JSON or as a structured value, and the result is stored in the same format.
 //
-// Release 0.8 calls the `amounts` of a patch `sums`. Its clients expect every patch to create an absent entry, and a patch of that form still
-// does. Its leaders would do the same and round numbers, so they must not apply the present form. They refuse it as malformed, and the client
-// then applies the patch itself.
+// Release 0.9 lets a patch with amounts and without `initial` create an absent entry, and a patch of that form still does. So a patch that
+// must create none has `initial: null`. A leader of 0.9 applies it to that `null` and refuses it, but for another reason than the absence.
 //
 // A mutation has all patches of its key, each behind its length in 4 bytes.
 import { utf8TextFrom } from '@flotilla/runtime';
 import { contentStartOf, maxContentBytes, withContent } from '../entry-value.ts';
 import { decodeStructured, isStructured, structuredContent } from '../structured-content.ts';
 import { isNumberText, isRounded, type NumberText, parseKeepingNumbers, roundingReason } from './number-text.ts';
-import { applyPatch, isPatchPath, type Patch, type Patched, type PatchRefusal, refused, type Sum } from './patch.ts';
+import {
+  applyPatch,
+  isPatchPath,
+  type Patch,
+  type Patched,
+  type PatchRefusal,
+  refused,
+  type Sum,
+  zeroFor,
+} from './patch.ts';
 
 /** A patch as it is sent. */
 export interface SentPatch extends Omit<Patch, 'sums'> {
   readonly amounts: Patch['sums'];
+  /** `null` unless the patch creates an entry. */
+  readonly initial: unknown;
   /** Whether an entry that exists gets the expiry of the header too. */
   readonly replacesExpiry?: true | undefined;
 }
@@ -24,9 +34,9 @@ const malformed = refused('the patch is malformed');
 
 type ReceivedPatch = Patch & Pick<SentPatch, 'replacesExpiry'>;
 
-/** Whether a leader has refused a patch only because it does not know its form. */
-export function isUnknownForm(refusal: PatchRefusal | undefined): boolean {
-  return refusal !== undefined && refusal.reason === malformed.refusal?.reason;
+/** Whether a leader of 0.9 may have meant that the entry is absent. The client then applies the patch itself, to learn the cause. */
+export function mayMeanAbsence(refusal: PatchRefusal | undefined): boolean {
+  return refusal?.reason.startsWith("the key's value ") === true;
 }
 
 /**
@@ -114,9 +124,9 @@ function withNumbers(part: unknown, rounded: NumberText[]): unknown {
 }
 
 function received(given: unknown): Partial<Record<keyof ReceivedPatch, unknown>> {
-  const { amounts, initial, remove, replacesExpiry, set, sums } = (given ?? {}) as Partial<SentPatch & Patch>;
-  const createsEntry = initial === undefined && sums?.length === 0;
-  return { sums: amounts ?? sums, set, remove, initial: createsEntry ? {} : initial, replacesExpiry };
+  const { amounts, initial, remove, replacesExpiry, set } = (given ?? {}) as Partial<SentPatch>;
+  const createsEntry = initial === undefined && Array.isArray(amounts) && amounts.length > 0;
+  return { sums: amounts, set, remove, initial: createsEntry ? zeroFor(amounts) : initial, replacesExpiry };
 }
 
 function isWellFormed(given: object, isWide: boolean): given is ReceivedPatch {

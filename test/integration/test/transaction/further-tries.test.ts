@@ -61,7 +61,7 @@ test.each([
 
 const bodies: Record<string, (tx: Tx, db: Client, code: string) => unknown> = {
   put: (tx, db, code) => tx.in(usersOf(db)).put('b', { code, count: 1 }),
-  patch: (tx, db, code) => tx.in(usersOf(db)).patch('b', { set: { code }, increment: { count: 1 } }),
+  patch: (tx, db, code) => tx.in(usersOf(db)).patch('b', { set: { code }, increment: { count: 1 }, initial: { code } }),
 };
 const cases = Object.entries(bodies).flatMap(([name, body]) => [1, 2].map((regions) => ({ body, name, regions })));
 

@@ -164,7 +164,7 @@ test.each([{}, { values: anything }])(
         for (const at of numbers(40))
           tx.in(days).patch(
             'today',
-            { increment: { all: at < 30 ? 1 : -1 }, max },
+            { increment: { all: at < 30 ? 1 : -1 }, max, initial: {} },
             at === 25 ? { expiresAt, keepTtl: false } : {},
           );
       });
@@ -185,7 +185,7 @@ test('a transaction stores what it has read of its patches, also where a schema 
   for (const earlier of [0, 30]) {
     const read = await cluster.run(
       db.transaction(async (tx) => {
-        const patch = (field: string) => tx.in(days).patch(`${earlier}`, { increment: { [field]: 1 } });
+        const patch = (field: string) => tx.in(days).patch(`${earlier}`, { increment: { [field]: 1 }, initial: {} });
         for (const _ of numbers(earlier)) patch('all');
         patch('opened');
         if (earlier > 0) await tx.in(days).get(`${earlier}`);

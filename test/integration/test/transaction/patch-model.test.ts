@@ -13,7 +13,7 @@ interface Change {
   readonly set: Flat;
   readonly remove: string[];
   readonly min: number | undefined;
-  readonly initial: Flat | undefined;
+  readonly initial: Flat;
 }
 
 const paths = ['n', 'm', 'deep.a', 'deep.er.b'];
@@ -51,7 +51,7 @@ function drawChange(random: Random): Change {
   const chosen = (...wanted: number[]) => lots.filter(([, lot]) => wanted.includes(lot)).map(([path]) => path);
   const numbers = (some: string[]) => Object.fromEntries(some.map((path) => [path, random.integer(-3, 6)]));
   const min = chosen(0, 1).length > 0 && random.fraction() < 0.3 ? 0 : undefined;
-  const initial = random.fraction() < 0.5 ? drawFlat(random) : chosen(0, 1).length > 0 ? undefined : {};
+  const initial = random.fraction() < 0.5 ? drawFlat(random) : {};
   return { increment: numbers(chosen(0, 1)), set: numbers(chosen(2)), remove: chosen(3), min, initial };
 }
 
@@ -75,7 +75,7 @@ test.each([
   const values = db.collection<unknown>('values', options as object);
   await cluster.run(values.createIndex('n', { on: 'n' }));
   const drawKey = () => keys[random.integer(0, keys.length)] as string;
-  const asPatch = (change: Change) => ({ ...change, initial: change.initial && nested(change.initial) });
+  const asPatch = (change: Change) => ({ ...change, initial: nested(change.initial) });
   const indexed = (state: State) =>
     keys.filter((key) => state[key]?.['n'] !== undefined).sort((x, y) => state[x]!['n']! - state[y]!['n']!);
   let stored: State = {};

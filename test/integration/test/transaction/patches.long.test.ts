@@ -1,6 +1,6 @@
 // Patches in every way of committing. `patch-model.test.ts` compares their results with a model.
 
-import { eraftpb, kvrpcpb } from '@flotilla/protocol';
+import { eraftpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import { TestCluster } from '@flotilla/test-harness';
 import { BoundsError, clusterKeyOf, type Patch, type TransactionError, type ValueSchema } from '@flotilla/transaction';
@@ -16,6 +16,7 @@ interface Total {
 
 type Client = ReturnType<TestCluster['createTransactionClient']>;
 
+const empty = { cents: 0 };
 const serializable = { isolation: 'serializable' } as const;
 const snapshot = { isolation: 'snapshot' } as const;
 const totalsOf = (db: Client) => db.collection<Total>('totals');
@@ -38,13 +39,6 @@ const codec = {
   decode: (bytes: Buffer): Total => JSON.parse(`${bytes.subarray(1)}`),
 };
 
-/** A store of release 0.8 takes a patch of the present form for a malformed one. */
-const asRelease08 = intercepting('KvPrewrite', (send, _count, request) => {
-  const { mutations } = request as kvrpcpb.PrewriteRequest;
-  for (const one of mutations) if (one.op === kvrpcpb.Op.Patch) Object.assign(one, { value: Buffer.of(0) });
-  return send();
-});
-
 const ways = {
   'in one region': {},
   'in one region, with an index': { hasIndex: true },
@@ -54,8 +48,6 @@ const ways = {
   'with structured values': { options: { values: 'structured' } },
   'under a schema': { options: { values: belowHundred } },
   'with a codec': { options: { values: codec } },
-  'at a leader of release 0.8': { through: asRelease08 },
-  'at a leader of release 0.8, with an index': { through: asRelease08, hasIndex: true, knowsIndex: true },
   'under snapshot isolation': { isolation: snapshot },
   'when they read a range': { scans: true },
   'under snapshot isolation, in two regions': { isolation: snapshot, cut: collectionPrefix('totals') },
@@ -65,9 +57,7 @@ interface Way {
   readonly cut?: Uint8Array;
   readonly cutsRows?: boolean;
   readonly hasIndex?: boolean;
-  readonly knowsIndex?: boolean;
   readonly options?: object;
-  readonly through?: typeof asRelease08;
   readonly isolation?: typeof snapshot;
   readonly scans?: boolean;
 }
@@ -76,13 +66,10 @@ test.each(Object.entries<Way>(ways))('debits and their receipts commit together,
   await using cluster = await TestCluster.start(1);
   if (way.cut) await splitAt(cluster, way.cut);
   if (way.cutsRows) await splitAt(cluster, indexRowsPrefix('totals'));
-  const clients = ['one', 'other'].map((name) =>
-    cluster.createTransactionClient(name, way.through && { through: way.through }),
-  );
+  const clients = ['one', 'other'].map((name) => cluster.createTransactionClient(name));
   const [db] = clients as [Client];
   const totals = (client: Client) => client.collection<Total>('totals', way.options);
   if (way.hasIndex) await cluster.run(totals(db).createIndex('cents', { on: 'cents' }));
-  if (way.knowsIndex) await cluster.run(totals(clients[1]!).put('a', { cents: 0 }));
   const first = await cluster.run(totals(db).put('a', { cents: 12, code: 'x' }));
   let runs = 0;
   const debit = (client: Client, id: number) =>
@@ -133,12 +120,12 @@ test.each(['snapshot', 'serializable', 'indexed', 'single'] as const)(
     if (kind === 'indexed') await cluster.run(totalsOf(db).createIndex('cents', { on: 'cents' }));
     const charge = (): Promise<unknown> =>
       kind === 'single'
-        ? totalsOf(db).patch('all', { increment: { cents: 1 } })
+        ? totalsOf(db).patch('all', { increment: { cents: 1 }, initial: empty })
         : db.transaction(
             async (tx) => {
               await tx.in(db.collection('settings')).get('open');
               tx.in(receiptsOf(db)).add(1);
-              tx.in(totalsOf(db)).patch('all', { increment: { cents: 1 } });
+              tx.in(totalsOf(db)).patch('all', { increment: { cents: 1 }, initial: empty });
             },
             kind === 'snapshot' ? snapshot : {},
           );
@@ -163,7 +150,7 @@ test.each(['transaction', 'patch', 'indexed patch', 'increment'] as const)(
     const clients = ['one', 'other'].map((name) => cluster.createTransactionClient(name));
     const totals = (db: Client) => db.collection('totals');
     if (kind === 'indexed patch') await cluster.run(totalsOf(clients[0]!).createIndex('cents', { on: 'cents' }));
-    const patch = { increment: kind === 'increment' ? 1 : { cents: 1 } };
+    const patch = kind === 'increment' ? { increment: 1, initial: 0 } : { increment: { cents: 1 }, initial: empty };
     let [across, isDone] = [0, false];
     const lockAgainAndAgain = async (db: Client) => {
       for (; !isDone && across < 400; across += 1) {
@@ -201,7 +188,7 @@ test('a patch that waits for a lock in vain has a lock timeout, also after a los
   const through = losingFirstAnswer('KvPessimisticLock', async () => {});
   const db = cluster.createTransactionClient('client', { through });
   const checked = db.collection('totals', { values: belowHundred });
-  const call = db.transaction(async (tx) => tx.in(checked).patch('all', { increment: { cents: 1 } }), {
+  const call = db.transaction(async (tx) => tx.in(checked).patch('all', { increment: { cents: 1 }, initial: empty }), {
     timeoutMs: 1_000,
   });
   expect(await cluster.run(codeOf(call))).toBe('lockTimeout');
@@ -209,7 +196,7 @@ test('a patch that waits for a lock in vain has a lock timeout, also after a los
 });
 
 describe('a patch counts once', () => {
-  const charge = (db: Client, patch: Patch<Total> = { increment: { cents: 1 }, max: 1 }) =>
+  const charge = (db: Client, patch: Patch<Total> = { increment: { cents: 1 }, max: 1, initial: empty }) =>
     db.transaction(async (tx) => tx.in(totalsOf(db)).patch('all', patch));
 
   test.each(['nothing', 'later patches', 'a split', 'a crash'] as const)(
@@ -224,7 +211,7 @@ describe('a patch counts once', () => {
       const db = cluster.createTransactionClient('client', { through: losingFirstAnswer('KvPrewrite', () => paused) });
       const call = db.transaction(async (tx) => {
         if (event === 'a split') tx.in(receiptsOf(db)).put('one', 1);
-        tx.in(totalsOf(db)).patch('all', { increment: { cents: 1 }, max: 1 });
+        tx.in(totalsOf(db)).patch('all', { increment: { cents: 1 }, max: 1, initial: empty });
       });
       await cluster.sleep(200);
       if (event === 'later patches')
@@ -244,7 +231,9 @@ describe('a patch counts once', () => {
     await using cluster = await TestCluster.start(1);
     const through = intercepting('KvPrewrite', async (send) => (await Promise.all([send(), send(), send()]))[2]);
     const db = cluster.createTransactionClient('client', { through });
-    await cluster.run(Promise.all(Array.from({ length: 8 }, () => charge(db, { increment: { cents: 1 } }))));
+    await cluster.run(
+      Promise.all(Array.from({ length: 8 }, () => charge(db, { increment: { cents: 1 }, initial: empty }))),
+    );
     expect(await cluster.run(totalsOf(db).get('all'))).toEqual({ cents: 8 });
   });
 
@@ -267,9 +256,13 @@ describe('a patch counts once', () => {
   test('as a single write, whose repetition gives the value that it has made', async () => {
     await using cluster = await TestCluster.start(1);
     const other = cluster.createTransactionClient('other');
-    const through = losingFirstAnswer('KvWriteEntry', () => totalsOf(other).patch('all', { increment: { cents: 10 } }));
+    const through = losingFirstAnswer('KvWriteEntry', () =>
+      totalsOf(other).patch('all', { increment: { cents: 10 }, initial: empty }),
+    );
     const db = cluster.createTransactionClient('client', { through });
-    expect(await cluster.run(totalsOf(db).patch('all', { increment: { cents: 1 } }))).toEqual({ cents: 1 });
+    expect(await cluster.run(totalsOf(db).patch('all', { increment: { cents: 1 }, initial: empty }))).toEqual({
+      cents: 1,
+    });
     expect(await cluster.run(totalsOf(db).get('all'))).toEqual({ cents: 11 });
   });
 });
@@ -328,7 +321,7 @@ describe.each(['one region', 'two regions'] as const)('in %s', (layout) => {
           if (kind === 'update') await totals.update('all', (old) => ({ cents: old!.cents + 1 }));
           else totals.patch('all', { increment: { cents: 1 } });
           if (id % 3 === 0) await receipts.increment('count');
-          else receipts.patch('count', { increment: 1 });
+          else receipts.patch('count', { increment: 1, initial: 0 });
         },
         kind === 'read' || kind === 'scan' ? serializable : snapshot,
       );
@@ -425,7 +418,7 @@ test('a commit goes on under locks if its region has split, or its values are la
   const charge = (key: string) =>
     db.transaction(async (tx) => {
       tx.in(receiptsOf(db)).add(1);
-      tx.in(totalsOf(db)).patch(key, { increment: { cents: 1 } });
+      tx.in(totalsOf(db)).patch(key, { increment: { cents: 1 }, initial: empty });
       return tx.attempt;
     });
   expect(await cluster.run(charge('large'))).toBe(1);
@@ -439,7 +432,7 @@ test('a schema checks patches, unless the collection allows unchecked ones', asy
   const db = cluster.createTransactionClient('client');
   const checked = db.collection('totals', { values: belowHundred });
   const unchecked = db.collection('totals', { values: belowHundred, uncheckedPatches: true });
-  const patch = { increment: { cents: 100 } };
+  const patch = { increment: { cents: 100 }, initial: empty };
   const refusal = {
     code: 'invalidArgument',
     message: expect.stringMatching(/^patch of key 'all' of collection '.+': value\.cents: too much$/),

@@ -37,14 +37,14 @@ export function patchCounter(caller: Caller, key: string): Promise<unknown> {
   return caller.call(intent, async (beginRun) => {
     const { writes } = beginRun();
     writes.push({ type: 'increment', place, by });
-    writes[0] = { type: 'increment', place, by, sum: await counters.patch(key, { increment: by }) };
+    writes[0] = { type: 'increment', place, by, sum: await counters.patch(key, { increment: by, initial: 0 }) };
   });
 }
 
 /** Adds to a counter in a transaction. */
 export function patchCounterIn(caller: Caller, counters: TransactionCollection<number>, key: string, run: Run): void {
   const by = caller.scene.nextId();
-  counters.patch(key, { increment: by });
+  counters.patch(key, { increment: by, initial: 0 });
   run.writes.push({ type: 'increment', place: `counters/${key}`, by, isPatch: true });
 }
 

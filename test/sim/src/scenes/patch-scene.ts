@@ -38,7 +38,7 @@ export const racingPatches: Scene = {
           await pause();
           requireEqual(`the run of ${key}, which only patches and adds,`, readsRate ? 1 : tx.attempt, 1);
           tx.in(receiptsOf(client)).put(key, { cents, rate });
-          tx.in(accountsOf(client)).patch('acme', { increment: { cents }, min: 0 });
+          tx.in(accountsOf(client)).patch('acme', { increment: { cents }, min: 0, initial: { cents: 0 } });
         },
         { isolation: readsRate ? 'serializable' : 'snapshot' },
       );
