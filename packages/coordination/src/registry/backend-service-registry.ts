@@ -18,6 +18,7 @@ import { readPagedRange } from './paged-range.ts';
 import { RecordStore } from './record-store.ts';
 import type { Registration } from './registration.ts';
 import { checkOptionsOf } from './registry-checks.ts';
+import { NotRegisteredError } from './registry-error.ts';
 import type {
   ConnectionOptions,
   DiscoverOptions,
@@ -33,7 +34,7 @@ import {
 } from './service-info.ts';
 import { ServiceLayout } from './service-layout.ts';
 import type { MonitorOptions, RegisterOptions, ServiceRegistry } from './service-registry.ts';
-import { checkHealth, checkNames, checkRegistration } from './service-validation.ts';
+import { checkHealth, checkHealthCheck, checkNames, checkRegistration } from './service-validation.ts';
 import { FeedWatch, type ServiceWatch } from './service-watch.ts';
 
 /** The dependencies of a service registry. */
@@ -86,13 +87,14 @@ class BackendServiceRegistry implements ServiceRegistry {
 
   async register(registration: ServiceRegistration, given: RegisterOptions = {}): Promise<Registration> {
     const options = checkOptionsOf.register(given);
-    const { signal, onConflict = 'takeOver', check = { type: 'tcp' }, ttlMs = this.#config.ttlMs } = options;
+    const { signal, onConflict = 'takeOver', ttlMs = this.#config.ttlMs } = options;
+    const { check = this.#config.enableHealthCheck ? { type: 'tcp' } : 'none' } = options;
     this.#checkOpen();
     checkRegistration(registration);
     checkOptionsOf.registration(registration);
-    if (typeof check === 'object') checkOptionsOf.check(check);
+    if (check !== 'none') checkHealthCheck(checkOptionsOf.check(check));
     throwIfCancelled(signal, 'registering an instance');
-    const isChecked = this.#config.enableHealthCheck && check !== 'none';
+    const isChecked = check !== 'none';
     const kept: KeptRegistration = new KeptRegistration({
       backend: this.#backend,
       runtime: this.#runtime,
@@ -132,7 +134,17 @@ class BackendServiceRegistry implements ServiceRegistry {
   ): Promise<void> {
     const options = checkOptionsOf.updateHealth(given);
     checkHealth(health);
-    await this.#modify(name, instanceId, (info) => ({ ...info, health }), options);
+    const isMarked = health === HealthStatus.Maintenance;
+    const write = () => this.#modify(name, instanceId, (info) => ({ ...info, health }), options, isMarked);
+    try {
+      await write();
+    } catch (error) {
+      if (isMarked || !(error instanceof NotRegisteredError)) throw error;
+      const target = { name, instanceId, signal: options.signal };
+      // Without a mark to remove, the instance is either unknown or has registered meanwhile.
+      if (!(await withCoordinationErrors('ending maintenance', () => this.#store.endMaintenance(target))))
+        await write();
+    }
   }
 
   async setDraining(
@@ -217,7 +229,7 @@ class BackendServiceRegistry implements ServiceRegistry {
 
   monitor(name: string, given: MonitorOptions): HealthMonitor {
     const options = checkOptionsOf.monitor(given);
-    if (typeof options?.check === 'object') checkOptionsOf.check(options.check);
+    checkHealthCheck(checkOptionsOf.check(options.check));
     this.#checkOpen();
     checkNames('monitoring a service', name);
     const write = ({ instanceId }: ServiceInfo, health: HealthStatus, signal: AbortSignal): Promise<void> =>
@@ -285,15 +297,20 @@ class BackendServiceRegistry implements ServiceRegistry {
     instanceId: string,
     change: (info: ServiceInfo) => ServiceInfo | undefined,
     { signal }: RegistryCallOptions,
+    isMarked?: boolean,
   ): Promise<void> {
     this.#checkOpen();
     checkNames('changing an instance', name, instanceId);
     throwIfCancelled(signal, 'changing an instance');
     await withCoordinationErrors('changing an instance', () =>
-      this.#store.modify({ name, instanceId, signal }, ({ info }) => {
-        const changed = change(info);
-        return changed === undefined ? undefined : { info: changed, isLeaving: false };
-      }),
+      this.#store.modify(
+        { name, instanceId, signal },
+        ({ info }) => {
+          const changed = change(info);
+          return changed === undefined ? undefined : { info: changed, isLeaving: false };
+        },
+        isMarked,
+      ),
     );
   }
 }

@@ -6,7 +6,7 @@ export interface ServiceRegistryConfig {
   readonly keyPrefix: string;
   /** How long an instance stays listed after its process stopped renewing its lease. */
   readonly ttlMs: number;
-  /** Whether the registry checks the health of the instances that it registered, and writes down what it finds. */
+  /** Whether the registry also checks the instances that it registered without a `check`, by a connection. */
   readonly enableHealthCheck: boolean;
   /** The pause between two checks of one instance, and the longest that a check may take. */
   readonly healthCheckIntervalMs: number;

@@ -18,7 +18,7 @@ import type {
 } from './registration.ts';
 import { judgeUpdate, type Verdict } from './registration-verdict.ts';
 import { isClosed, RegisteredElsewhereError } from './registry-error.ts';
-import { type HealthStatus, isSettled, type ServiceInfo } from './service-info.ts';
+import { HealthStatus, isSettled, type ServiceInfo } from './service-info.ts';
 import type { ServiceLayout } from './service-layout.ts';
 import { checkHealth, checkMetadata } from './service-validation.ts';
 
@@ -119,7 +119,9 @@ export class KeptRegistration implements Registration {
   async updateHealth(health: HealthStatus, given: RegistrationCallOptions = {}): Promise<void> {
     const options = checkOptionsOf.updateHealth(given);
     checkHealth(health);
-    await this.#modify('changing health', (info) => ({ ...info, health }), options);
+    // A process that puts itself into maintenance, as before it stops, speaks only for this registration.
+    const isMarked = health === HealthStatus.Maintenance ? undefined : false;
+    await this.#modify('changing health', (info) => ({ ...info, health }), options, isMarked);
   }
 
   /** Stores the result of a health check, unless an operator has the instance in maintenance. */
@@ -161,18 +163,23 @@ export class KeptRegistration implements Registration {
     action: string,
     change: (info: ServiceInfo) => ServiceInfo | undefined,
     { signal }: RegistrationCallOptions,
+    isMarked?: boolean,
   ): Promise<void> {
     const { name, instanceId } = this.#target;
     const written = await withCoordinationErrors(action, () =>
-      this.#options.store.modify({ name, instanceId, signal }, (record, { leaseId }) => {
-        if (!this.#leases.includes(leaseId)) {
-          throw new RegisteredElsewhereError(name, instanceId, record.info.address);
-        }
-        const changed = change(record.info);
-        if (changed === undefined) return undefined;
-        const lastHeartbeat = new Date(this.#options.runtime.clock.wallMs());
-        return { info: { ...changed, lastHeartbeat }, isLeaving: false };
-      }),
+      this.#options.store.modify(
+        { name, instanceId, signal },
+        (record, { leaseId }) => {
+          if (!this.#leases.includes(leaseId)) {
+            throw new RegisteredElsewhereError(name, instanceId, record.info.address);
+          }
+          const changed = change(record.info);
+          if (changed === undefined) return undefined;
+          const lastHeartbeat = new Date(this.#options.runtime.clock.wallMs());
+          return { info: { ...changed, lastHeartbeat }, isLeaving: false };
+        },
+        isMarked,
+      ),
     );
     if (written.revision > this.#revision) this.#info = written.info;
   }

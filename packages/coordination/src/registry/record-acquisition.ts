@@ -29,7 +29,7 @@ const maxAttempts = 64;
  * Attaches the record of an instance to the caller's lease. The lease identifies the owner of a record: a process that comes back after a
  * loss finds its own old record, none, or that of another process.
  *
- * An operator's setting survives a change of owner: a record in maintenance stays so.
+ * Maintenance survives a change of owner, and by its mark also the end of the record.
  *
  * @throws {RegisteredElsewhereError} with code `conflict` when it is another's and `onForeign` is `refuse`.
  * @throws {BackendError}
@@ -37,7 +37,8 @@ const maxAttempts = 64;
 export async function acquireRecord(store: RecordStore, acquisition: Acquisition): Promise<AcquisitionResult> {
   const { target, leaseId, isOwn, onForeign } = acquisition;
   for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
-    const { stored, revision: readRevision } = await store.read(target);
+    const reads = [store.read(target), store.readMaintenance(target)] as const;
+    const [{ stored, revision: readRevision }, markedAt] = await Promise.all(reads);
     const record = stored?.record;
     if (stored !== undefined && isOwn(stored.leaseId)) {
       if (record?.isLeaving === true) return { type: 'deregistered' };
@@ -50,8 +51,8 @@ export async function acquireRecord(store: RecordStore, acquisition: Acquisition
         throw new RegisteredElsewhereError(target.name, target.instanceId, record?.info.address);
       }
     }
-    const info = infoToWrite(acquisition, stored);
-    const revision = await store.acquire(target, stored, { info, isLeaving: false }, leaseId);
+    const info = infoToWrite(acquisition, stored, markedAt > 0n);
+    const revision = await store.acquire(target, { stored, markedAt }, { info, isLeaving: false }, leaseId);
     if (revision !== undefined) return { type: 'acquired', info, revision, isWritten: true };
   }
   throw new RegisteredElsewhereError(target.name, target.instanceId, undefined);
@@ -65,9 +66,9 @@ function isForeign(stored: StoredRecord | undefined): boolean {
   return stored !== undefined && stored.leaseId !== 0n && stored.record?.isLeaving !== true;
 }
 
-function infoToWrite({ info, isOwn }: Acquisition, stored: StoredRecord | undefined): ServiceInfo {
+function infoToWrite({ info, isOwn }: Acquisition, stored: StoredRecord | undefined, isMarked: boolean): ServiceInfo {
   const before = stored?.record?.info;
-  if (stored === undefined || before === undefined) return info;
-  if (isOwn(stored.leaseId)) return { ...before, lastHeartbeat: info.lastHeartbeat };
-  return before.health === HealthStatus.Maintenance ? { ...info, health: HealthStatus.Maintenance } : info;
+  if (stored !== undefined && before !== undefined && isOwn(stored.leaseId))
+    return { ...before, lastHeartbeat: info.lastHeartbeat };
+  return isMarked || before?.health === HealthStatus.Maintenance ? { ...info, health: HealthStatus.Maintenance } : info;
 }

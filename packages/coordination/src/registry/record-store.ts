@@ -56,26 +56,45 @@ export class RecordStore {
     return { stored: { record: decodeRecord(name, instanceId, value), modRevision, leaseId }, revision };
   }
 
+  /** The revision at which an instance's maintenance was marked; 0 without a mark. */
+  async readMaintenance({ name, instanceId, signal }: RecordTarget): Promise<bigint> {
+    const { kvs } = await this.#backend.range({ key: this.#layout.maintenanceKey(name, instanceId) }, { signal });
+    return kvs[0]?.modRevision ?? 0n;
+  }
+
+  /** Removes the mark of an instance that is not registered. Returns whether there was one. */
+  async endMaintenance(target: RecordTarget): Promise<boolean> {
+    const { name, instanceId, signal } = target;
+    const key = this.#layout.maintenanceKey(name, instanceId);
+    for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
+      const { stored } = await this.read(target);
+      if (stored?.record?.isLeaving === false) return false;
+      if ((await this.readMaintenance(target)) === 0n) return attempt > 0;
+      const isAbsent = unchanged(this.#layout.instanceKey(name, instanceId), stored?.modRevision ?? 0n);
+      if ((await this.#transact([isAbsent], [{ type: 'delete', key }], signal)) !== undefined) return true;
+    }
+    throw this.#overtaken(target);
+  }
+
   /**
-   * Replaces the version that was read by a record on a lease; undefined when that version is gone. An unknown outcome counts as a failure
+   * Replaces the version that was read by a record on a lease; undefined when that version or the mark has changed. An unknown outcome counts as a failure
    * too: the caller reads again to find out.
    */
   async acquire(
     { name, instanceId, signal }: RecordTarget,
-    before: StoredRecord | undefined,
+    before: { readonly stored: StoredRecord | undefined; readonly markedAt: bigint },
     record: ServiceRecord,
     leaseId: bigint,
   ): Promise<bigint | undefined> {
     const key = this.#layout.instanceKey(name, instanceId);
-    return await this.#write(
-      { type: 'put', key, value: encodeRecord(record), leaseId },
-      before?.modRevision ?? 0n,
-      signal,
-    );
+    const mark = this.#layout.maintenanceKey(name, instanceId);
+    const compare = [unchanged(key, before.stored?.modRevision ?? 0n), unchanged(mark, before.markedAt)];
+    return await this.#transact(compare, [{ type: 'put', key, value: encodeRecord(record), leaseId }], signal);
   }
 
   /**
-   * Replaces a record by the result of `change`, and leaves its lease as it is; writes nothing when that is undefined.
+   * Replaces a record by the result of `change`, and leaves its lease as it is; writes nothing when that is undefined. The same
+   * write sets or removes the mark of maintenance, if `isMarked` is given.
    *
    * @throws {NotRegisteredError} with code `conflict`.
    * @throws {BackendError}
@@ -83,6 +102,7 @@ export class RecordStore {
   async modify(
     target: RecordTarget,
     change: (record: ServiceRecord, stored: StoredRecord) => ServiceRecord | undefined,
+    isMarked?: boolean,
   ): Promise<WrittenRecord> {
     const { name, instanceId, signal } = target;
     const key = this.#layout.instanceKey(name, instanceId);
@@ -94,7 +114,11 @@ export class RecordStore {
       }
       const changed = change(record, stored);
       if (changed === undefined) return { info: record.info, revision: readRevision };
-      const revision = await this.#write(rewrite(key, changed), stored.modRevision, signal);
+      const writes = [rewrite(key, changed)];
+      const mark = this.#layout.maintenanceKey(name, instanceId);
+      if (isMarked === true) writes.push({ type: 'put', key: mark, value: new Uint8Array(0) });
+      if (isMarked === false) writes.push({ type: 'delete', key: mark });
+      const revision = await this.#transact([unchanged(key, stored.modRevision)], writes, signal);
       if (revision !== undefined) return { info: changed.info, revision };
     }
     throw this.#overtaken(target);
@@ -133,10 +157,17 @@ export class RecordStore {
   }
 
   /** Changes a key that is still at `modRevision`. Returns the revision of the change; undefined unless it was certainly made. */
-  async #write(change: KeyChange, modRevision: bigint, signal: AbortSignal | undefined): Promise<bigint | undefined> {
-    const compare: Compare[] = [{ key: change.key, result: '=', target: 'modRevision', modRevision }];
+  #write(change: KeyChange, modRevision: bigint, signal: AbortSignal | undefined): Promise<bigint | undefined> {
+    return this.#transact([unchanged(change.key, modRevision)], [change], signal);
+  }
+
+  async #transact(
+    compare: Compare[],
+    success: KeyChange[],
+    signal: AbortSignal | undefined,
+  ): Promise<bigint | undefined> {
     try {
-      const { succeeded, revision } = await this.#backend.transact({ compare, success: [change] }, { signal });
+      const { succeeded, revision } = await this.#backend.transact({ compare, success }, { signal });
       return succeeded ? revision : undefined;
     } catch (error) {
       if (isBackendError(error, 'outcomeUnknown') && signal?.aborted !== true) return undefined;
@@ -146,6 +177,10 @@ export class RecordStore {
 }
 
 type KeyChange = Extract<Operation, { type: 'put' | 'delete' }>;
+
+function unchanged(key: Uint8Array, modRevision: bigint): Compare {
+  return { key, result: '=', target: 'modRevision', modRevision };
+}
 
 function rewrite(key: Uint8Array, record: ServiceRecord): KeyChange {
   return { type: 'put', key, value: encodeRecord(record), keepLease: true };

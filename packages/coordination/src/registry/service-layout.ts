@@ -1,11 +1,14 @@
 import { type KeyRange, prefixRange } from '../backend/key-value.ts';
 
+/** What follows an instance's key in the key that marks its maintenance. */
+export const maintenanceSuffix = '/maintenance';
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8');
 
 /**
  * Where instances are in the backend: `PREFIX/NAME/INSTANCE`. Neither part has a `/`, so that no service's keys lie among
- * another's.
+ * another's. The key `PREFIX/NAME/INSTANCE/maintenance` marks an instance in maintenance. It has no lease, and so outlasts the record.
  */
 export class ServiceLayout {
   readonly #prefix: string;
@@ -16,6 +19,10 @@ export class ServiceLayout {
 
   instanceKey(name: string, instanceId: string): Uint8Array {
     return encoder.encode(`${this.#prefix}${name}/${instanceId}`);
+  }
+
+  maintenanceKey(name: string, instanceId: string): Uint8Array {
+    return this.instanceKey(name, instanceId + maintenanceSuffix);
   }
 
   /** All instances of a service. */

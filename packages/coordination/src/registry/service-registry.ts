@@ -18,7 +18,7 @@ import type { ServiceWatch } from './service-watch.ts';
 export interface RegisterOptions extends RegistryCallOptions {
   /** The policy when another process has registered the same instance: `takeOver` unless given. */
   readonly onConflict?: RegistrationConflict | undefined;
-  /** How the registry checks its health, where checks are enabled: by a connection unless given; `none` for not at all. */
+  /** How this process checks the instance's health. Unless given: by a connection with `enableHealthCheck`, and otherwise `none`. */
   readonly check?: HealthCheck | 'none' | undefined;
   /** The longest that the instance stays listed after its process has died, at least 1; the ttl of the registry unless given. */
   readonly ttlMs?: Milliseconds | undefined;
@@ -49,7 +49,8 @@ export interface ServiceRegistry extends ServiceDirectory {
   /** Takes an instance out, whoever registered it; that process does not register it again. Returns whether it was there. */
   deregister(name: string, instanceId: string, options?: RegistryCallOptions): Promise<boolean>;
   /**
-   * Sets an instance's health and leaves its lease as it is. Health checks do not overwrite `maintenance`; this does.
+   * Sets an instance's health and leaves its lease as it is. `maintenance` outlasts health checks and the instance's restarts, until
+   * `updateHealth` sets another health, which it may also do while the instance is not registered.
    *
    * @throws {NotRegisteredError} with code `conflict`.
    */

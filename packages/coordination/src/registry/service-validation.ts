@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { ValidationError } from '../coordination-error.ts';
 import { parseAddress } from './service-address.ts';
 import { HealthStatus, type ServiceRegistration } from './service-info.ts';
@@ -76,4 +77,13 @@ function metadataViolations(metadata: unknown): string[] {
 function healthViolations(health: unknown): string[] {
   const statuses: readonly unknown[] = Object.values(HealthStatus);
   return statuses.includes(health) ? [] : [`health: must be one of ${statuses.join(', ')}`];
+}
+
+/** @throws {ValidationError} for a check that cannot be made. */
+export function checkHealthCheck(check: { readonly type?: unknown; readonly address?: unknown } | undefined): void {
+  const { address, type } = check ?? {};
+  if (type !== 'tcp' && type !== 'http' && type !== 'grpc')
+    throw new ValidationError(`check.type must be 'tcp', 'http' or 'grpc', not ${inspect(type)}`);
+  if (address !== undefined && (typeof address !== 'string' || parseAddress(address) === undefined))
+    throw new ValidationError(`check.address must be host:port, not ${inspect(address)}`);
 }

@@ -4,7 +4,7 @@ import type { WatchEvent } from '../backend/watch.ts';
 import { MassExpiryGuard, type MassExpiryRules } from './mass-expiry-guard.ts';
 import type { PagedRange } from './paged-range.ts';
 import type { HealthStatus, ServiceInfo } from './service-info.ts';
-import type { ServiceLayout } from './service-layout.ts';
+import { maintenanceSuffix, type ServiceLayout } from './service-layout.ts';
 import { decodeRecord } from './service-record.ts';
 
 interface Entry {
@@ -147,7 +147,8 @@ export class ServiceView {
     const { name, logger } = this.#options;
     const { modRevision } = kv;
     const record = id.includes('/') ? undefined : decodeRecord(name, id, kv.value);
-    if (record === undefined) logger.warn('skipped a key that holds no instance', { service: name, modRevision });
+    if (record === undefined && !id.endsWith(maintenanceSuffix))
+      logger.warn('skipped a key that holds no instance', { service: name, modRevision });
     return { info: record?.isLeaving === true ? undefined : record?.info, modRevision };
   }
 

@@ -39,6 +39,18 @@ async function build(): Promise<{
 }
 
 describe('the check of an own instance', () => {
+  it('is made whenever one is given, and refused if it cannot be made', async () => {
+    const { world, prober, healthOf } = await build();
+    prober.sick.add(8_000);
+    const { registry } = world.client('a', {}, { prober });
+    await world.run(registry.register(info, { check: { type: 'http', path: '/health' } }));
+    await world.run(registry.register({ ...info, instanceId: 'unchecked' }));
+    await world.world.advance(500);
+    expect([await healthOf('a'), await healthOf('unchecked')]).toEqual(['unhealthy', 'healthy']);
+    for (const check of [{ type: 'https' }, { path: '/health' }, 'tcp', { type: 'tcp', address: 'nowhere' }])
+      expect(await world.refusal(registry.register(info, { check } as never))).toMatchObject({ code: 'validation' });
+  });
+
   it('makes it healthy at the first good result, and not before', async () => {
     const { world, prober, healthOf } = await build();
     prober.sick.add(8_000);
