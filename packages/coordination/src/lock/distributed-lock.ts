@@ -1,12 +1,14 @@
 import { assert, type CloseOptions, type Milliseconds, onceAborted, untilAborted } from '@flotilla/runtime';
+import type { KeyValue } from '../backend/key-value.ts';
 import type { ScopeOptions } from '../call-scope.ts';
 import { optionCheck, ValidationError } from '../coordination-error.ts';
 import { HeldLock } from './held-lock.ts';
-import { HoldTracker } from './hold-tracker.ts';
+import { HoldTracker, type Wanted } from './hold-tracker.ts';
 import type { PlaceKind } from './line-layout.ts';
 import { type LineOptions, lineName } from './line-options.ts';
 import type { Lock, ReentrantLock } from './lock.ts';
 import { NotHeldError } from './lock-error.ts';
+import { LockHolders } from './lock-holders.ts';
 import { MultiLock } from './multi-lock.ts';
 import { OwnedLock } from './owned-lock.ts';
 import { programName } from './program-name.ts';
@@ -21,7 +23,10 @@ export interface DistributedLockOptions extends LineOptions {
 export interface AcquireOptions extends ScopeOptions {
   /** The longest that the lock outlasts its holder's process, at least 1; the default of these locks unless given. */
   readonly ttlMs?: Milliseconds | undefined;
-  /** The owner of the lock: stored with the lock for people to read, and compared by `acquireReentrant`; the program's name and `host:pid` unless given. */
+  /**
+   * The owner of the lock, which is stored with it for people to read; the program's name and `host:pid` unless given. A given owner also
+   * identifies the caller, to `acquireReentrant` and between a read lock and a write lock.
+   */
   readonly owner?: string | undefined;
 }
 
@@ -46,6 +51,7 @@ const checkOptionsOf = {
 export class DistributedLock implements AsyncDisposable {
   readonly #options: DistributedLockOptions;
   readonly #tracker: HoldTracker;
+  readonly #holders = new LockHolders();
   readonly #owned = new Map<string, Promise<OwnedLock>>();
 
   constructor(options: DistributedLockOptions) {
@@ -57,6 +63,7 @@ export class DistributedLock implements AsyncDisposable {
    * Acquires an exclusive lock, waiting behind earlier requests.
    *
    * @throws {TimeoutError} when its time was over, {CancelledError} when the signal aborted; nothing is left behind.
+   * @throws {ValidationError} if the caller would wait for itself, {ConflictError} if callbacks of `withLock` would wait for each other.
    */
   async acquire(key: string, given: AcquireOptions = {}): Promise<Lock> {
     const options = checkOptionsOf.acquire(given);
@@ -78,7 +85,7 @@ export class DistributedLock implements AsyncDisposable {
     if (typeof body !== 'function') throw new ValidationError(`body must be a function, not ${typeof body}`);
     const lock = await this.#acquire(key, 'exclusive', options);
     try {
-      const result = await body(lock);
+      const result = await this.#holders.runUnder(this.#nameOf(key), lock, options.owner, () => body(lock));
       // A lock that was released on purpose aborts with a `DOMException`.
       if (lock.isHeld || lock.signal.reason instanceof DOMException) return result;
       throw new NotHeldError(`the lock ${JSON.stringify(key)}`, { cause: lock.signal.reason });
@@ -91,13 +98,17 @@ export class DistributedLock implements AsyncDisposable {
   /** Acquires a lock if it is free and nobody waits for it; otherwise `undefined`, at once. */
   async tryAcquire(key: string, given: AcquireOptions = {}): Promise<Lock | undefined> {
     const options = checkOptionsOf.tryAcquire(given);
-    return await this.#stand(key, 'exclusive', options, true);
+    return await this.#stand(key, 'exclusive', options, { onlyIfFree: true });
   }
 
-  /** Acquires a lock together with other readers; waits for writers that came before, so that none of them starves. */
+  /**
+   * Acquires a lock together with other readers; waits for writers that came before, so that none of them starves. The holder of the write
+   * lock gets it at once, inside its `withLock` or by the same `owner`, and may then release the write lock.
+   */
   async acquireReadLock(key: string, given: AcquireOptions = {}): Promise<Lock> {
     const options = checkOptionsOf.acquireReadLock(given);
-    return await this.#acquire(key, 'shared', options);
+    const writer = this.#holders.writeLockOf(this.#nameOf(key), options.owner);
+    return await (writer === undefined ? this.#acquire(key, 'shared', options) : this.#downgrade(key, writer, options));
   }
 
   /** Acquires an exclusive lock, waiting for readers and writers that came before: the same as `acquire`. */
@@ -122,6 +133,7 @@ export class DistributedLock implements AsyncDisposable {
     if (owner === undefined || owner === '') throw new ValidationError('owner must be given, and not empty');
     const what = `the lock ${JSON.stringify(key)}`;
     using scope = this.#tracker.scope(`acquiring ${what}`, options);
+    using _wait = this.#holders.wait(this.#nameOf(key), owner);
     const ownership = JSON.stringify([key, owner]);
     const inner = { ...options, signal: scope.signal };
     for (;;) {
@@ -132,7 +144,8 @@ export class DistributedLock implements AsyncDisposable {
         present.catch(() => undefined),
         scope.signal,
       );
-      if (lock?.acquireIfHeld() === true) return lock;
+      const again = lock?.reenter();
+      if (again !== undefined) return again;
       if (this.#owned.get(ownership) === present) this.#owned.delete(ownership);
     }
   }
@@ -167,10 +180,37 @@ export class DistributedLock implements AsyncDisposable {
     return this.close();
   }
 
-  async #acquire(key: string, kind: PlaceKind, options: AcquireOptions): Promise<Lock> {
-    const lock = await this.#stand(key, kind, options, false);
+  async #acquire(key: string, kind: PlaceKind, options: AcquireOptions): Promise<HeldLock> {
+    const name = this.#nameOf(key);
+    if (kind === 'exclusive') this.#holders.refuseUpgrade(name, options.owner);
+    using _wait = this.#holders.wait(name, options.owner);
+    const lock = await this.#stand(key, kind, options);
     assert(lock !== undefined, 'a wait ends with the lock or with an error');
     return lock;
+  }
+
+  /**
+   * Acquires the read lock for the holder of the write lock. Writers that are in line already do not wait for the new place, so the read lock
+   * then rests on the key of the write lock.
+   */
+  async #downgrade(key: string, writer: HeldLock, options: AcquireOptions): Promise<Lock> {
+    using scope = this.#tracker.scope(`acquiring the lock ${JSON.stringify(key)}`, options);
+    const bounded = { ...options, signal: scope.signal };
+    const { fencingToken } = writer;
+    let passesOthers = false;
+    const mayPass = (ahead: KeyValue): boolean => {
+      passesOthers = ahead.createRevision !== fencingToken;
+      return true;
+    };
+    const lock = await this.#stand(key, 'shared', bounded, { mayPass, fencingToken });
+    assert(lock !== undefined, 'a wait ends with the lock or with an error');
+    if (writer.isHeld) {
+      if (passesOthers && lock.isHeld) lock.restOn(writer);
+      return lock;
+    }
+    // The write lock has ended meanwhile, so the caller is a reader like any other.
+    await lock.release();
+    return await this.#acquire(key, 'shared', bounded);
   }
 
   async #acquireOwned(
@@ -191,11 +231,22 @@ export class DistributedLock implements AsyncDisposable {
     return owned;
   }
 
-  async #stand(key: string, kind: PlaceKind, options: AcquireOptions, onlyIfFree: boolean): Promise<Lock | undefined> {
+  async #stand(
+    key: string,
+    kind: PlaceKind,
+    options: AcquireOptions,
+    { fencingToken, ...manner }: Pick<Wanted, 'onlyIfFree' | 'mayPass'> & { readonly fencingToken?: bigint } = {},
+  ): Promise<HeldLock | undefined> {
     const { owner = programName(this.#options.runtime), ...bounds } = options;
-    const name = lineName(this.#options.keyPrefix ?? '/locks', key);
+    const name = this.#nameOf(key);
     const place = { name, kind, value: Buffer.from(owner) };
-    const wanted = { ...bounds, what: `the lock ${JSON.stringify(key)}`, place, onlyIfFree };
-    return this.#tracker.acquire(wanted, (hold) => new HeldLock(key, hold));
+    const wanted = { ...bounds, what: `the lock ${JSON.stringify(key)}`, place, ...manner };
+    const lock = await this.#tracker.acquire(wanted, (hold) => new HeldLock(key, { ...hold, fencingToken }));
+    if (lock !== undefined && options.owner !== undefined) this.#holders.noteOwner(name, kind, owner, lock);
+    return lock;
+  }
+
+  #nameOf(key: string): string {
+    return lineName(this.#options.keyPrefix ?? '/locks', key);
   }
 }

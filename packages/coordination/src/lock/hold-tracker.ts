@@ -20,6 +20,7 @@ export interface Wanted extends ScopeOptions {
   readonly onlyIfFree?: boolean;
   readonly enter?: LineRequest['enter'];
   readonly onLease?: LineRequest['onLease'];
+  readonly mayPass?: LineRequest['mayPass'];
 }
 
 const checkCloseOptions = closeOptionCheck('close');
@@ -50,13 +51,13 @@ export class HoldTracker implements AsyncDisposable {
     make: (options: SessionHoldOptions) => Hold,
   ): Promise<Hold | undefined> {
     const { backend, runtime, renewIntervalMs } = this.options;
-    const { what, place, enter, onLease, signal, timeoutMs, onlyIfFree = false } = wanted;
+    const { what, place, enter, onLease, mayPass, signal, timeoutMs, onlyIfFree = false } = wanted;
     const ttlMs = wanted.ttlMs ?? this.options.defaultTtlMs ?? defaultTtlMs;
     const onAbandoned = (tidying: Promise<void>): void => {
       this.#tidying.add(tidying);
       void tidying.then(() => this.#tidying.delete(tidying));
     };
-    const stand = { backend, runtime, what, place, closed: this.#closed.signal, onAbandoned, enter, onLease };
+    const stand = { backend, runtime, what, place, closed: this.#closed.signal, onAbandoned, enter, onLease, mayPass };
     const options = await namingCaller(standInLine(stand, { signal, timeoutMs, ttlMs, renewIntervalMs }, onlyIfFree));
     return options === undefined ? undefined : this.keep(make(options));
   }

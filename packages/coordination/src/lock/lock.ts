@@ -21,7 +21,8 @@ export interface Lock extends AsyncDisposable {
   readonly signal: AbortSignal;
   /**
    * Grows from holder to holder of an exclusive lock. A store that remembers the highest it has seen, and refuses lower ones, is safe from
-   * holders that do not know yet that they have lost the lock (see `TokenFence`). It is the create revision of the lock's key.
+   * holders that do not know yet that they have lost the lock (see `TokenFence`). It is the create revision of the lock's key; a read
+   * lock that a writer has asked for has the writer's token.
    */
   readonly fencingToken: bigint;
   /** Milliseconds for which the lock is certainly held, unless renewed, which happens by itself; 0 once released or lost. */
@@ -51,7 +52,10 @@ export interface Lock extends AsyncDisposable {
 /** How a guarded put is done. */
 export type GuardedPutOptions = LockCallOptions & Pick<PutRequest, 'leaseId'>;
 
-/** A lock that its owner may acquire again, and that is free when it was released as often. */
+/**
+ * A lock that its owner may acquire again, and that is free when it was released as often. A further call of `acquireReentrant` returns an
+ * object of its own, whose `release` gives back only what that call and its `acquire` have taken.
+ */
 export interface ReentrantLock extends Lock {
   readonly owner: string;
   /** Acquires it once more, at once; no server is asked. @throws {NotHeldError} when it was freed or lost. */

@@ -3,15 +3,26 @@ import type { TransactionRequest, TransactionResult } from '../backend/transacti
 import type { GuardedPutOptions, Lock, LockCallOptions, ReentrantLock } from './lock.ts';
 import { NotHeldError } from './lock-error.ts';
 
-/** A lock that counts how often its owner has acquired it. */
+/**
+ * The result of one call of `acquireReentrant`.
+ *
+ * Invariant: an inner hold releases only the acquisitions that were made through it, so it never frees the outer one. The outermost hold
+ * stands for the whole lock, and its `release` also counts for inner holds.
+ */
 export class OwnedLock implements ReentrantLock {
   readonly owner: string;
   readonly #lock: Lock;
+  /** The acquisitions of all of the owner's calls. */
+  readonly #total: { count: number };
+  readonly #isOutermost: boolean;
   #count = 1;
 
-  constructor(lock: Lock, owner: string) {
+  constructor(lock: Lock, owner: string, total = { count: 0 }) {
     this.#lock = lock;
     this.owner = owner;
+    this.#total = total;
+    this.#isOutermost = total.count === 0;
+    total.count += 1;
   }
 
   get key(): string {
@@ -35,18 +46,18 @@ export class OwnedLock implements ReentrantLock {
   }
 
   acquire(): void {
-    if (!this.acquireIfHeld()) throw new NotHeldError(`the lock ${JSON.stringify(this.key)}`);
+    if (!this.isHeld) throw new NotHeldError(`the lock ${JSON.stringify(this.key)}`);
+    this.#count += 1;
+    this.#total.count += 1;
   }
 
-  /** Acquires it once more, unless it was freed or lost; returns whether it did. */
-  acquireIfHeld(): boolean {
-    if (!this.isHeld) return false;
-    this.#count += 1;
-    return true;
+  /** The hold for a further call of the owner; `undefined` if the lock was freed or lost. */
+  reenter(): OwnedLock | undefined {
+    return this.isHeld ? new OwnedLock(this.#lock, this.owner, this.#total) : undefined;
   }
 
   acquireCount(): number {
-    return this.isHeld ? this.#count : 0;
+    return this.isHeld ? this.#total.count : 0;
   }
 
   renew(ttlMs?: Milliseconds, options?: LockCallOptions): Promise<void> {
@@ -54,8 +65,9 @@ export class OwnedLock implements ReentrantLock {
   }
 
   async release(options?: CloseOptions): Promise<void> {
+    if (this.#total.count > 0 && (this.#count > 0 || this.#isOutermost)) this.#total.count -= 1;
     if (this.#count > 0) this.#count -= 1;
-    if (this.#count === 0) await this.#lock.release(options);
+    if (this.#total.count === 0) await this.#lock.release(options);
   }
 
   guardedPut(key: string | Uint8Array, value: string | Uint8Array, options?: GuardedPutOptions): Promise<bigint> {
@@ -66,7 +78,8 @@ export class OwnedLock implements ReentrantLock {
     return this.#lock.guardedTransact(request, options);
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.release();
+  /** The end of a block adds nothing to a `release` inside it. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#count > 0 || this.#total.count === 0) await this.release();
   }
 }

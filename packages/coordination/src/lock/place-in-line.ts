@@ -128,13 +128,13 @@ export class PlaceInLine {
 
   /**
    * Waits until it is this place's turn. The place itself is looked for with each look at the line, so that a place whose lease
-   * ended meanwhile never has its turn.
+   * ended meanwhile never has its turn. The turn also comes when `mayPass` returns true for the nearest place ahead.
    *
    * @throws {SessionLostError} when the place is gone.
    * @throws the signal's reason once it has aborted.
    */
-  async waitForTurn(signal: AbortSignal): Promise<void> {
-    while (this.#view.ahead !== undefined) {
+  async waitForTurn(signal: AbortSignal, mayPass?: (ahead: KeyValue) => boolean): Promise<void> {
+    while (this.#view.ahead !== undefined && mayPass?.(this.#view.ahead) !== true) {
       const change = {
         range: { key: this.#view.ahead.key },
         type: 'delete',

@@ -29,6 +29,8 @@ export interface SessionHoldOptions {
   /** The key that is attached to the session's lease, and the revision that made it. */
   readonly key: Uint8Array;
   readonly createRevision: bigint;
+  /** `createRevision` unless given. */
+  readonly fencingToken?: bigint | undefined;
   /** For messages: `the lock "a"`. */
   readonly what: string;
 }
@@ -40,7 +42,11 @@ const checkOptionsOf = {
   guardedPut: optionCheck<GuardedPutOptions>('guardedPut', { signal: true, leaseId: true }),
 };
 
-/** Something held by a key on a lease: a lock, a permit of a semaphore, the leadership of an election. */
+/**
+ * Something held by a key on a lease: a lock, a permit of a semaphore, the leadership of an election.
+ *
+ * Invariant: the key of a hold stays, even after its release, for as long as another hold rests on it.
+ */
 export class SessionHold implements AsyncDisposable {
   readonly fencingToken: bigint;
   readonly #options: SessionHoldOptions;
@@ -57,10 +63,13 @@ export class SessionHold implements AsyncDisposable {
   #wasLost: boolean | undefined;
   /** Changes of the lease, one after another. */
   #moving: Promise<void> = Promise.resolve();
+  /** The hold whose key keeps others out for this one, and the holds for which this one's key does so. */
+  #basis: SessionHold | undefined;
+  #resting: Set<SessionHold> | undefined;
 
   constructor(options: SessionHoldOptions) {
     this.#options = options;
-    this.fencingToken = options.createRevision;
+    this.fencingToken = options.fencingToken ?? options.createRevision;
     this.#session = options.session;
     this.#ttlMs = options.ttlMs;
     this.#follow(options.session);
@@ -75,9 +84,16 @@ export class SessionHold implements AsyncDisposable {
   }
 
   ttl(): number {
-    const leftMs = Math.min(this.#session.remainingMs, this.#next?.remainingMs ?? Number.POSITIVE_INFINITY);
-    if (leftMs <= 0 && this.#next !== undefined) this.#end(this.#next.signal.reason ?? this.#session.signal.reason);
+    const leftMs = Math.min(this.#leaseLeftMs(), this.#basis ? this.#basis.#leaseLeftMs() : Number.POSITIVE_INFINITY);
     return this.#controller.signal.aborted ? 0 : leftMs;
+  }
+
+  /** Makes this hold depend on the key of another, which is held now. That key then stays until both have ended, and its loss ends both. */
+  restOn(basis: SessionHold): void {
+    assert(basis.isHeld && basis.#basis === undefined, 'a hold rests only on one that is held by its own key');
+    this.#basis = basis;
+    basis.#resting ??= new Set();
+    basis.#resting.add(this);
   }
 
   async renew(ttl: number = this.#ttlMs, given: LockCallOptions = {}): Promise<void> {
@@ -95,7 +111,14 @@ export class SessionHold implements AsyncDisposable {
   async release(given?: CloseOptions): Promise<void> {
     const options = checkOptionsOf.release(given);
     this.#wasLost ??= this.#controller.signal.aborted;
-    this.#end(new DOMException(`${this.#options.what} was released`, 'AbortError'));
+    this.#controller.abort(new DOMException(`${this.#options.what} was released`, 'AbortError'));
+    if (this.#resting?.size) return;
+    this.#unfollow();
+    const leaving = this.#leaveBasis(options);
+    await (leaving === undefined ? this.#closeSession(options) : Promise.all([leaving, this.#closeSession(options)]));
+  }
+
+  async #closeSession(options: CloseOptions | undefined): Promise<void> {
     // A change of the lease that is under way ends soon, and may end with another session.
     await this.#moving;
     // A lost one is not waited for: the server frees it, or has done so.
@@ -137,7 +160,8 @@ export class SessionHold implements AsyncDisposable {
   async #transactIfHeld(operations: readonly Operation[], { signal }: LockCallOptions): Promise<TransactionResult> {
     const { backend, what } = this.#options;
     this.#assertHeld();
-    const request = { compare: [this.#isOurs()], success: operations };
+    const compare = this.#basis === undefined ? [this.#isOurs()] : [this.#isOurs(), this.#basis.#isOurs()];
+    const request = { compare, success: operations };
     const action = `writing under ${what}`;
     const result = await withCoordinationErrors(action, () => backend.transact(request, { signal }));
     if (!result.succeeded) throw this.#giveUp(new NotHeldError(what));
@@ -189,6 +213,21 @@ export class SessionHold implements AsyncDisposable {
     former.close(inBackground).catch(() => {});
   }
 
+  #leaseLeftMs(): number {
+    const leftMs = Math.min(this.#session.remainingMs, this.#next?.remainingMs ?? Number.POSITIVE_INFINITY);
+    if (leftMs <= 0 && this.#next !== undefined) this.#end(this.#next.signal.reason ?? this.#session.signal.reason);
+    return leftMs;
+  }
+
+  /** Completes the release of the basis, if that has waited only for this hold. */
+  #leaveBasis(options: CloseOptions | undefined): Promise<void> | undefined {
+    const basis = this.#basis;
+    if (basis === undefined) return undefined;
+    this.#basis = undefined;
+    basis.#resting?.delete(this);
+    return basis.#wasLost === undefined ? undefined : basis.release(options);
+  }
+
   #isOurs(): Compare {
     const { key, createRevision } = this.#options;
     return { key, target: 'createRevision', createRevision, result: '=' };
@@ -216,6 +255,8 @@ export class SessionHold implements AsyncDisposable {
   #end(reason: unknown): void {
     this.#unfollow();
     this.#controller.abort(reason);
+    for (const hold of this.#resting ?? []) hold.#giveUp(reason);
+    this.#leaveBasis(inBackground)?.catch(() => {});
   }
 }
 

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { Deadline, type Runtime, retry, retryPolicies, untilAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
+import type { KeyValue } from '../backend/key-value.ts';
 import type { TransactionResult } from '../backend/transaction.ts';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ConnectionError, TimeoutError, ValidationError } from '../coordination-error.ts';
@@ -38,6 +39,8 @@ export interface LineRequest {
   readonly onAbandoned: (tidying: Promise<void>) => void;
   /** Called with each lease that a place is about to be attached to. */
   readonly onLease?: ((leaseId: bigint) => void) | undefined;
+  /** Whether the place need not wait for the nearest place ahead, nor for any before that. */
+  readonly mayPass?: ((ahead: KeyValue) => boolean) | undefined;
   /**
    * The last step for lines where the first place is not yet the hold, as with semaphores. Returns the key that is held in the end, or
    * `undefined` when `onlyIfFree` is set and nothing is free.
@@ -129,7 +132,7 @@ async function openWithin(
 }
 
 async function waitForTurn(
-  { backend, runtime, what, place: request, enter }: LineRequest,
+  { backend, runtime, what, place: request, enter, mayPass }: LineRequest,
   session: Session,
   bounds: AbortSignal,
   onlyIfFree: boolean,
@@ -139,7 +142,7 @@ async function waitForTurn(
   const { signal } = scope;
   const take = onlyIfFree ? PlaceInLine.takeIfFirst : PlaceInLine.take;
   const place = await take(backend, runtime, session, request, signal, early);
-  await place?.waitForTurn(signal);
+  await place?.waitForTurn(signal, mayPass);
   const held = place === undefined || enter === undefined ? place : await enter({ place, session, signal, onlyIfFree });
   // The lease may have ended, or the caller given up, while the last answer was on its way.
   if (held !== undefined && !session.isAlive)
