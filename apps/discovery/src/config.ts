@@ -31,6 +31,7 @@ const schema = z.strictObject({
     .refine((text) => Object.entries(zonesOf(text)).every(isZone), {
       error: 'expected zone=host:port,host:port;zone=…',
     }),
+  dataDir: z.string({ error: 'expected a path' }).min(1, { error: 'expected a path' }),
   schedules: z.string({ error: 'expected a path' }).min(1, { error: 'expected a path' }).optional(),
   protect: z
     .union([z.boolean(), z.enum(['true', 'false'])], { error: 'expected true or false' })
@@ -50,6 +51,7 @@ const schema = z.strictObject({
  * - `certs`, `insecure`: one of them is needed where other machines can connect.
  * - `node`: the nodes of its zone, separated by commas; whether it is among them makes no difference.
  * - `zones`: nodes of other zones, as `zone2=host:port,host:port;zone3=host:port`.
+ * - `dataDir`: where the operators' overrides are kept.
  * - `schedules`: a file that says how callers are to spread over zones.
  * - `protect`: whether reads stay closed after a start until a peer was read, for a minute at most.
  * - `timeScale`: factor on all durations of the protocol.
@@ -66,6 +68,7 @@ export const defaultDiscoveryAppConfig: DiscoveryAppConfig = Object.freeze({
   hostname: 'localhost',
   node: '',
   zones: '',
+  dataDir: './discovery-data',
   protect: false,
   timeScale: 1,
   logLevel: 'info',

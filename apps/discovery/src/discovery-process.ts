@@ -4,6 +4,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { hostOf, portOf } from '@flotilla/runtime';
 import { CertificateFiles } from '@flotilla/security';
 import { addressesOf, type DiscoveryAppConfig, zonesOf } from './config.ts';
+import { openOverrideFile } from './override-file.ts';
 import { followSchedules, readSchedules } from './schedule-file.ts';
 import { StartError, toStartError } from './start-error.ts';
 
@@ -22,7 +23,7 @@ const lastAnswersMs = 100;
 /**
  * Starts a node: it listens at once, and answers reads as soon as it has read its peers.
  *
- * @throws {StartError} when it cannot listen, or its schedules are wrong.
+ * @throws {StartError} when it cannot listen, or its schedules or overrides cannot be read.
  */
 export async function startDiscovery(
   config: DiscoveryAppConfig,
@@ -30,11 +31,13 @@ export async function startDiscovery(
   onFailure: (cause: unknown) => void,
 ): Promise<RunningDiscovery> {
   const schedules = config.schedules === undefined ? undefined : await readSchedules(config.schedules);
+  const port = portOf(config.listen);
+  // A node on a port of the system's choice is another node at each start.
+  const overrides = port === 0 ? undefined : await openOverrideFile(config.dataDir, port);
   if (config.insecure) world.logger.warn(insecureWarning);
   const certificates = await openOwnCertificates(config, world);
   const runtime = { ...world, certificates, insecure: config.insecure };
   const host = hostOf(config.listen);
-  const port = portOf(config.listen);
   let node: DiscoveryNode | undefined;
   const handleOther = openSite({ node: () => node, clock: runtime.clock, logger: runtime.logger });
   const server = new DiscoveryServer({ host, port, runtime, handleOther });
@@ -52,6 +55,7 @@ export async function startDiscovery(
     config: { ...identity, nodes: addressesOf(config.node), zones: zonesOf(config.zones), isProtected, timeScale },
     runtime,
     network,
+    overrides,
     onFailure,
   });
   const running = node;

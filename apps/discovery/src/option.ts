@@ -12,6 +12,7 @@ export const discoveryOptions = programOptions<keyof DiscoveryAppConfig>('FLOTIL
   ['hostname', '<name>', "name of the node; also read from HOSTNAME, else the machine's name"],
   ['node', '<addresses>', 'all nodes of its zone: host:port,host:port'],
   ['zones', '<zones>', 'nodes of other zones: zone2=host:port,host:port;zone3=host:port'],
+  ['dataDir', '<path>', 'directory for lasting overrides of a status; made at the first one'],
   ['schedules', '<file>', 'JSON file with the weights by which callers spread over zones'],
   ['protect', '<true|false>', "after a start, refuse reads until a peer's data are copied, for a minute at most"],
   ['timeScale', '<factor>', 'multiplies all durations, for experiments'],

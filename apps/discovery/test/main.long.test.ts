@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -146,5 +146,46 @@ describe('options', () => {
       'flotilla-discovery: --protect is "maybe": expected true or false',
       'flotilla-discovery: --time-scale is 0: expected a number from 0.001 to 1000',
     ]);
+  });
+});
+
+describe('an override', () => {
+  const id = { env: 'dev', zone: 'zone01', appid: 'cart', hostname: 'held' };
+
+  async function begin() {
+    const directory = await mkdtemp(join(tmpdir(), 'flotilla-discovery-'));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    const [address] = (await freeAddresses(1)) as [string];
+    const dataDir = join(directory, 'data');
+    const start = () => startProcess(['--listen', address, '--data-dir', dataDir]);
+    const register = () => write(address, 'register', { ...id, status: '1', addrs: 'http://127.0.0.1:1' });
+    return { address, dataDir, start, register };
+  }
+
+  test('and its removal outlast a kill of the only node, and a damaged file is not taken for none', async () => {
+    const { address, dataDir, start, register } = await begin();
+    for (const [expected, next] of [
+      [1, '2'],
+      [2, ''],
+      [1, '2'],
+    ] as const) {
+      const node = start();
+      await node.serving;
+      await register();
+      expect(await read(address, '/discovery/fetch/all')).toMatchObject({ data: { cart: [{ status: expected }] } });
+      expect(await write(address, 'override', { ...id, status: next })).toBe(0);
+      node.child.kill('SIGKILL');
+      await node.ended;
+    }
+    for (const name of await readdir(dataDir)) await writeFile(join(dataDir, name), '{}');
+    expect(await start().ended).toMatchObject({ code: 64, stderr: expect.stringContaining('the file is damaged') });
+  });
+
+  test('is not acknowledged if it cannot be saved', async () => {
+    const { address, dataDir, start, register } = await begin();
+    await start().serving;
+    await register();
+    await writeFile(dataDir, 'no directory');
+    expect(await write(address, 'override', { ...id, status: '2' })).toBe(-500);
   });
 });

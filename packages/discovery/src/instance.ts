@@ -23,6 +23,9 @@ export interface StatusOverride {
   readonly ownStatus: InstanceStatus;
 }
 
+/** An override apart from its instance, which it outlives. */
+export type KeptOverride = InstanceId & Pick<StatusOverride, 'status' | 'setAt'>;
+
 /** One process of an app, as nodes tell each other and their clients. Timestamps are nanoseconds since 1970. */
 export interface Instance extends InstanceId {
   readonly region: string;

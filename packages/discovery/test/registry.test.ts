@@ -27,6 +27,20 @@ const register = (form: Record<string, string | number | bigint> = {}): Register
   request('register', { status: 1, addrs: 'http://a:1', ...form });
 
 describe('versions of an instance', () => {
+  it('let a node that has missed the removal of an override learn of it at the next renewal', () => {
+    const { registry: stale, world } = createRegistry();
+    const { registry: present } = createRegistry(world);
+    const id = { env: 'e', appid: 'a', zone: 'z', hostname: 'h' };
+    stale.register(register({ status: 2, own_status: 1, override_status: 2, override_timestamp: 5 }));
+    present.register(register({ override_status: '', override_timestamp: 6 }));
+    const { dirtyTimestamp } = stale.find(id)!;
+    const told = { dirty_timestamp: dirtyTimestamp, replication: 'true' };
+    present.register(register({ ...told, status: 2, own_status: 1, override_status: 2, override_timestamp: 5 }));
+    expect(present.renew(request<RenewRequest>('renew', told)).type).toBe('conflict');
+    stale.adopt(present.find(id)!, 0);
+    expect(stale.find(id)).toMatchObject({ status: 1, dirtyTimestamp: present.find(id)!.dirtyTimestamp });
+  });
+
   it('end in the newest, in whichever order news come and however often', async () => {
     const base = 1_700_000_000_000_000_000n;
     const news = fc.record({ type: fc.constantFrom('register', 'cancel'), at: fc.integer({ min: 1, max: 6 }) });

@@ -11,12 +11,13 @@ import { PollBoard } from '../registry/poll-board.ts';
 import { type EvictionRound, Registry } from '../registry/registry.ts';
 import type { GuardVerdict } from '../registry/renewal-guard.ts';
 import { type Answer, codeAnswer } from '../wire/answer.ts';
-import type { DiscoveryRequest, Origin, RegisterRequest } from '../wire/discovery-request.ts';
+import type { DiscoveryRequest, Origin, OverrideRequest, RegisterRequest } from '../wire/discovery-request.ts';
 import { ParameterError } from '../wire/parameters.ts';
 import { methodOf, parseRequest, type WireRequest } from '../wire/parse-request.ts';
 import { resultCode } from '../wire/result-code.ts';
 import type { DiscoveryNodeConfig } from './config.ts';
 import type { NodeMessage, PendingRequest, Reply } from './node-message.ts';
+import { OverrideKeeper, type OverrideStore } from './override-keeper.ts';
 import { PollDesk } from './poll-desk.ts';
 import { answerFetch, answerFetchAll, answerNodes } from './reads.ts';
 import { Startup } from './startup.ts';
@@ -27,6 +28,8 @@ export interface DiscoveryNodeOptions {
   readonly config: DiscoveryNodeConfig;
   readonly runtime: Runtime;
   readonly network: PeerNetwork;
+  /** Without a store, a node that starts has only the overrides of its peers. */
+  readonly overrides?: OverrideStore | undefined;
   /** Called when the node fails and cannot continue. */
   readonly onFailure: (cause: unknown) => void;
 }
@@ -68,6 +71,7 @@ export class DiscoveryNode {
   readonly #options: DiscoveryNodeOptions;
   readonly #durations: Durations;
   readonly #registry: Registry;
+  readonly #overrides: OverrideKeeper | undefined;
   readonly #peers: Peers;
   readonly #writes: Writes;
   readonly #polls: PollDesk;
@@ -83,7 +87,7 @@ export class DiscoveryNode {
   #haveNodesChanged = false;
 
   constructor(options: DiscoveryNodeOptions) {
-    const { config, runtime, network, onFailure } = options;
+    const { config, runtime, network, overrides, onFailure } = options;
     this.#options = options;
     this.#durations = scaledDurations(config.timeScale);
     this.#mailbox = createMailbox('discovery', mailboxCapacity, { reserved: mailboxReserve });
@@ -92,7 +96,10 @@ export class DiscoveryNode {
       random: runtime.random.fork('evictions'),
       rules: this.#durations,
       onChange: (env, appid, zone) => this.#onChange(env, appid, zone),
+      overrides: overrides?.initial,
+      onOverride: () => this.#overrides?.noteChange(),
     });
+    this.#overrides = overrides && new OverrideKeeper(overrides, () => this.#registry.overrides(), runtime.logger);
     this.#peers = new Peers({
       ...config,
       address: config.advertise,
@@ -215,6 +222,7 @@ export class DiscoveryNode {
     this.#peers.close();
     this.#polls.close();
     await this.#actor.stop();
+    await this.#overrides?.saved;
   }
 
   #createStartup(): Startup {
@@ -321,8 +329,10 @@ export class DiscoveryNode {
       case 'renew':
       case 'cancel':
       case 'set':
-      case 'override':
         reply(this.#writes.answer(request));
+        return;
+      case 'override':
+        this.#override(request, reply);
         return;
       case 'batch':
         reply(this.#writes.answerBatch(request.requests));
@@ -334,6 +344,19 @@ export class DiscoveryNode {
         else if (request.type === 'fetchAll') reply(answerFetchAll(this.#registry));
         else reply(answerNodes(this.#peers.list()));
     }
+  }
+
+  /** An override is in force at once, and is acknowledged once it is saved. */
+  #override(request: OverrideRequest, reply: Reply): void {
+    const answer = this.#writes.answer(request);
+    if (this.#overrides === undefined || this.#registry.find(request) === undefined) {
+      reply(answer);
+      return;
+    }
+    void this.#overrides.saved.then((error) => {
+      const text = `the override is in force, but would be lost at a restart: ${error?.message}`;
+      reply(error === undefined ? answer : codeAnswer(resultCode.failed, text));
+    });
   }
 
   #openReads(): void {

@@ -6,8 +6,10 @@ import {
   appKey,
   type Instance,
   type InstanceId,
+  idOf,
   instanceKey,
   instanceStatus,
+  type KeptOverride,
   type StatusOverride,
 } from '../instance.ts';
 import type {
@@ -68,6 +70,10 @@ export interface RegistryOptions {
   readonly rules: Pick<Durations, 'leaseMs' | 'protectedLeaseMs' | 'cancelMemoryMs'>;
   /** Called for each change of an app's list, with the zone that it happened in. */
   readonly onChange: (env: string, appid: string, zone: string) => void;
+  /** The overrides that the node had when it stopped. */
+  readonly overrides?: readonly KeptOverride[] | undefined;
+  /** Called when an override is set or removed. */
+  readonly onOverride?: () => void;
 }
 
 /**
@@ -80,7 +86,7 @@ export class Registry {
   readonly #stamps: StampClock;
   readonly #apps = new Map<string, App>();
   /** Status overrides by instance key; they outlive the instances. */
-  readonly #overrides = new Map<string, Pick<StatusOverride, 'status' | 'setAt'>>();
+  readonly #overrides = new Map<string, KeptOverride>();
   /** How callers are to spread over zones, as JSON, by app key; also of apps that are not there. */
   #schedules: ReadonlyMap<string, string> = new Map();
   /** By instance key, the oldest first. */
@@ -90,6 +96,7 @@ export class Registry {
   constructor(options: RegistryOptions) {
     this.#options = options;
     this.#stamps = new StampClock(options.clock);
+    for (const override of options.overrides ?? []) this.#overrides.set(instanceKey(override), override);
   }
 
   /** Instances held, of all apps. */
@@ -123,6 +130,11 @@ export class Registry {
     for (const app of this.#apps.values()) yield* app.instances();
   }
 
+  /** All overrides, also the removed ones, which outdate those that a peer may still have. */
+  overrides(): KeptOverride[] {
+    return [...this.#overrides.values()];
+  }
+
   cancelMarks(): Iterable<CancelMark> {
     return this.#cancels.values();
   }
@@ -143,7 +155,7 @@ export class Registry {
       regTimestamp: request.regTimestamp > 0n ? request.regTimestamp : now,
       upTimestamp: wasReady ? held.upTimestamp : request.upTimestamp > 0n ? request.upTimestamp : now,
       renewTimestamp: now - nanosOf(request.idleMs),
-      dirtyTimestamp,
+      dirtyTimestamp: request.isFromZone ? versionWith(content, request, dirtyTimestamp) : dirtyTimestamp,
       latestTimestamp: now,
       renewedAtMs: this.#leaseFrom(held, request.idleMs),
       isForeign: request.isFromZone,
@@ -218,7 +230,7 @@ export class Registry {
   override(request: OverrideRequest): boolean {
     const held = this.find(request);
     if (held === undefined) return false;
-    const setAt = stampAfter(this.#stamps.next(), held.dirtyTimestamp);
+    const setAt = stampAfter(stampAfter(this.#stamps.next(), held.dirtyTimestamp), held.override?.setAt ?? 0n);
     const own = { ...held, status: held.override?.ownStatus ?? held.status };
     const word = { status: request.status, setAt, ownStatus: own.status };
     this.#store({ ...this.#withOverride(own, word), dirtyTimestamp: setAt, latestTimestamp: setAt });
@@ -254,8 +266,10 @@ export class Registry {
     const cancelledAt = this.#cancels.get(instanceKey(instance))?.cancelledAt ?? 0n;
     if (instance.dirtyTimestamp < cancelledAt) return false;
     const own = { ...instance, status: instance.override?.ownStatus ?? instance.status };
+    const content = this.#withOverride(own, instance.override);
     this.#store({
-      ...this.#withOverride(own, instance.override),
+      ...content,
+      dirtyTimestamp: versionWith(content, instance, instance.dirtyTimestamp),
       renewedAtMs: this.#leaseFrom(held, idleMs),
       isForeign: true,
     });
@@ -291,12 +305,17 @@ export class Registry {
     const key = instanceKey(own);
     let word = this.#overrides.get(key);
     if (told !== undefined && told.setAt > (word?.setAt ?? 0n)) {
-      word = { status: told.status, setAt: told.setAt };
+      word = { ...idOf(own), status: told.status, setAt: told.setAt };
       this.#overrides.set(key, word);
+      this.#options.onOverride?.();
     }
     if (word === undefined) return { ...own, override: undefined };
     const ownStatus = told?.ownStatus ?? own.status;
-    return { ...own, status: word.status ?? ownStatus, override: { ...word, ownStatus } };
+    return {
+      ...own,
+      status: word.status ?? ownStatus,
+      override: { status: word.status, setAt: word.setAt, ownStatus },
+    };
   }
 
   #store(instance: Omit<InstanceRecord, 'changedAt'>): InstanceRecord {
@@ -372,6 +391,14 @@ export class Registry {
       this.#cancels.delete(key);
     }
   }
+}
+
+/**
+ * The version of what a peer has told. A peer that lacks the newest override, as after a restart, has told other content than is stored here.
+ * That content gets a later version, so that the peer takes it over at the next renewal.
+ */
+function versionWith(stored: Pick<Instance, 'override'>, told: Pick<Instance, 'override'>, version: bigint): bigint {
+  return stored.override?.setAt === told.override?.setAt ? version : version + 1n;
 }
 
 /** The fields of a request that are stored. Strings are copied, since a substring keeps the whole request in memory. */
