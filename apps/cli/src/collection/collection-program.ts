@@ -20,7 +20,7 @@ export function addCollectionCommands(program: Command, run: Run): void {
     .option('--prefix <text>', 'only keys with this prefix')
     .addOption(keysOption())
     .addOption(typedOption())
-    .option('--after <version>', 'resume behind a version that a watch has printed')
+    .option('--after <version>', 'resume behind all changes of a version, or behind a cursor that --json has printed')
     .addOption(new Option('--initial', 'first print the present keys, as puts').conflicts('after'))
     .addHelpText('after', watchHelp)
     .action(runs(run, async () => (await import('./collection-watch.ts')).watchCollection, 'key'));

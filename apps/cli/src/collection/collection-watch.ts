@@ -19,7 +19,7 @@ export interface WatchArguments extends EncodingOptions, KindOptions, TypedOptio
   readonly in: string;
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
-  /** The version behind which the watch resumes. */
+  /** The version or the cursor behind which the watch resumes. */
   readonly after?: string | undefined;
   /** First prints the present keys. */
   readonly initial?: boolean | undefined;
@@ -51,9 +51,9 @@ export const watchCollection: Command<WatchArguments> = async (context, args) =>
 };
 
 function jsonLine(change: ByteChange, entryLine: JsonLine, { typed }: TypedOption): string {
-  const { type, version } = change;
+  const { cursor, type, version } = change;
   const [key, value] = fieldsOf(change);
-  const head = JSON.stringify({ type, version });
+  const head = JSON.stringify({ type, version, ...(cursor !== version && { cursor }) });
   if (key === undefined) return `${head}\n`;
   const line = withStructured(entryLine(key, value), typed === true ? undefined : value && structuredText(value));
   return `${head.slice(0, -1)},${line.slice(1)}\n`;

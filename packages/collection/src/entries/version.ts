@@ -33,7 +33,7 @@ export function parseVersion(field: string, version: unknown): Timestamps {
   return { commit: BigInt(`0x${version.slice(0, 16)}`), start: BigInt(`0x${version.slice(16)}`) };
 }
 
-/** Whether a text is a version beyond reasonable doubt: the two timestamps of a write lie close together, unlike the halves of a hash. */
+/** Whether a text is a version, or a watch's cursor, beyond reasonable doubt: the two timestamps of a write lie close together, unlike the halves of a hash. */
 export function looksLikeVersion(text: string): boolean {
-  return /^(0[0-9a-f]{3})[0-9a-f]{12}(\1[0-9a-f]{12}|f{16})$/.test(text);
+  return /^(0[0-9a-f]{3})[0-9a-f]{12}(\1[0-9a-f]{12}|f{16})(\.[\w-]*)?$/.test(text);
 }

@@ -5,7 +5,7 @@ import { invalid } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { formatVersion } from '../entries/version.ts';
 import type { FetchedChange } from './change-round.ts';
-import type { Change, ChangeWithPrevious as Reported } from './watch-calls.ts';
+import type { PlainChange, PlainChangeWithPrevious as Reported } from './watch-calls.ts';
 
 const { EntryChangeKind: Kind } = kvrpcpb;
 
@@ -36,7 +36,7 @@ export class ChangeDecoder {
       const key = shape.hasTextKeys ? (fetched.textKey as Key) : shape.keyOf(change.key);
       // This comes first, so that the new value is the one that the program has last read of the key.
       const previous = change.previous && shape.decode(change.key, change.previous);
-      let plain: Change<Value, Key>;
+      let plain: PlainChange<Value, Key>;
       if (change.kind === Kind.PUT) {
         fetched.content ??= contentOf(change.value);
         plain = { type: 'put', key, value: shape.decodeContent(change.key, fetched.content), version };

@@ -20,6 +20,8 @@ export interface FetchedChange {
   /** The user's part of the value. */
   content: Uint8Array | undefined;
   textKey: string | undefined;
+  /** Only of a change that is not the last of its commit. */
+  cursor: string | undefined;
 }
 
 /** A commit whose changes are left out of a batch, with the first and the last of its keys that are watched. */
@@ -151,7 +153,7 @@ export function batchOf(found: kvrpcpb.EntryChange[], after: bigint, upTo: bigin
 
 /** A change of which no watcher has computed anything yet. */
 export function fetchedOf(change: kvrpcpb.EntryChange): FetchedChange {
-  return { change, version: undefined, content: undefined, textKey: undefined };
+  return { change, version: undefined, content: undefined, textKey: undefined, cursor: undefined };
 }
 
 /** Cuts ranges at the bounds of their regions, as far as the client knows them. */
