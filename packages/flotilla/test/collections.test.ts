@@ -129,6 +129,62 @@ test('a former holder of a lock cannot commit once its successor has, even if it
   expect(await all(jobs.keys())).toEqual(['a', 'c']);
 });
 
+type Jobs = {
+  put(key: string, value: { n: number }): unknown;
+  patch(key: string, patch: { increment: { n: number } }): unknown;
+};
+
+test.each([
+  ['a put', (jobs: Jobs) => jobs.put('late', { n: 1 })],
+  ['a patch', (jobs: Jobs) => jobs.patch('early', { increment: { n: 1 } })],
+  ['no write', () => {}],
+])('a holder whose lock is revoked cannot commit %s, although it does not know that yet', async (name, write) => {
+  const jobs = db.collection<{ n: number }>(`revoked with ${name}`);
+  const lock = await db.locks.acquire(name);
+  const commit = (body: (own: Jobs) => unknown) =>
+    db.transaction(async (tx) => {
+      tx.fence(lock);
+      await body(tx.in(jobs));
+    });
+  await commit((own) => own.put('early', { n: 0 }));
+  await commit((own) => own.patch('early', { increment: { n: 1 } }));
+  const { backend } = db.coordinator;
+  const revoking = async (own: Jobs) => {
+    for (const lease of await backend.leases()) await backend.revokeLease(lease);
+    write(own);
+  };
+  await expect(commit(revoking)).rejects.toMatchObject({ code: 'fenced' });
+  expect(await jobs.getMany(['early', 'late'])).toEqual([{ n: 1 }, undefined]);
+});
+
+test('a watch resumes from the cursor of any change, also within a commit or the present entries', async () => {
+  const stock = db.collection<number>('resumed');
+  const after = await stock.put('start', 0);
+  await stock.batch(['c', 'a', 'b'].map((key) => ({ type: 'put', key, value: 1 })));
+  await stock.delete('a');
+  const read = async (options: { after: string } | { initial: true }) => {
+    const changes = [];
+    for await (const change of stock.watch({}, options)) {
+      if (changes.push(change) && change.type === 'current') break;
+    }
+    return changes;
+  };
+  const changes = await read({ after });
+  expect(changes.map((change) => ('key' in change ? change.key : change.type))).toEqual([
+    'a',
+    'b',
+    'c',
+    'a',
+    'current',
+  ]);
+  for (const [at, { cursor }] of changes.entries())
+    expect((await read({ after: cursor })).slice(0, -1)).toEqual(changes.slice(at + 1, -1));
+  const [entry] = await read({ initial: true });
+  const again = await read({ after: entry!.cursor });
+  expect(again.map(({ type }) => type)).toEqual(['reset', 'put', 'put', 'put', 'current']);
+  expect((await read({ after: again[0]!.cursor }))[0]?.type).toBe('reset');
+});
+
 test('a stored value of another kind is named by its key, and a watch can go on behind it', async () => {
   const notes = db.collection('mixed');
   const first = await notes.put('a', 1);

@@ -1,4 +1,6 @@
 import { fenceKey } from '@flotilla/region';
+import { hasCode } from '@flotilla/runtime';
+import type { CallTime } from './call-time.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** A lock or a leadership of `flotilla/coordination`. */
@@ -16,6 +18,21 @@ export interface Fence {
    * @throws {TransactionError} with code `fenced` if the key names a later holder.
    */
   raise(stored: Uint8Array | undefined): Uint8Array | undefined;
+  /**
+   * Checks that the holder still holds, where the key cannot tell that. It is called once the transaction has locked its keys and has its commit
+   * timestamp, so whoever holds next finds the transaction's writes.
+   *
+   * @throws {TransactionError} with code `fenced` if it does not, or `unavailable`.
+   */
+  readonly confirm?: ((time: CallTime) => Promise<void>) | undefined;
+}
+
+/** What a lock or a leadership has beyond its token. A token that was passed to another process lacks it. */
+interface Hold {
+  guardedTransact(request: {
+    readonly compare: readonly never[];
+    readonly success: readonly never[];
+  }): Promise<unknown>;
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for what is neither a lock nor a leadership. */
@@ -23,9 +40,28 @@ export function fenceOf(holder: FenceHolder): Fence {
   const { election, fencingToken: token, key } = (holder ?? {}) as Record<string, unknown>;
   const name = election ?? key;
   if (typeof name === 'string' && typeof token === 'bigint' && token >= 0n) {
-    return { key: fenceKey(name), raise: (stored) => raisedToken(name, token, stored) };
+    const confirm = isHold(holder) ? (time: CallTime) => confirmHold(name, holder, time) : undefined;
+    return { key: fenceKey(name), raise: (stored) => raisedToken(name, token, stored), confirm };
   }
   throw new TransactionError('invalidArgument', 'fence: expected a lock or a leadership; was an await forgotten?');
+}
+
+function isHold(holder: object): holder is Hold {
+  return typeof (holder as Partial<Hold>).guardedTransact === 'function';
+}
+
+/** The lock's store is asked, because a holder learns of a revoked lease only at its next renewal. */
+function confirmHold(name: string, hold: Hold, time: CallTime): Promise<void> {
+  const lock = `the lock ${JSON.stringify(name)}`;
+  const refuse = (cause: unknown): never => {
+    if (hasCode(cause, 'conflict', 'closed'))
+      throw new TransactionError('fenced', `${lock} is not held any more`, { cause });
+    if (!hasCode(cause, 'connection', 'timeout', 'outcomeUnknown')) throw cause;
+    throw new TransactionError('unavailable', `could not check that ${lock} is still held`, { cause });
+  };
+  return time.waitFor(`the check of ${lock}`, async () => {
+    await hold.guardedTransact({ compare: [], success: [] }).catch(refuse);
+  });
 }
 
 function raisedToken(name: string, token: bigint, stored: Uint8Array | undefined): Uint8Array | undefined {

@@ -1,5 +1,5 @@
 import type { kvrpcpb } from '@flotilla/protocol';
-import { keyText } from '@flotilla/region';
+import { isIndexKey, keyText } from '@flotilla/region';
 import { batchLimitOf } from './batching.ts';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
@@ -47,6 +47,8 @@ export class PatchCommit {
   readonly #reads: TransactionReads<unknown>;
   /** The values that the locked keys had, up to `maxKeptBytes`. */
   readonly #locked = new Map<string, BytePair | undefined>();
+  /** The places in indexes that were read after the locks, and so later than the transaction's snapshot. */
+  readonly #places = new ReadSet();
   /** Once the keys are locked: a timestamp after their newest commits, and the keys that the caller has written. */
   #applied: { readonly at: bigint; readonly written: ReadonlySet<string> } | undefined;
 
@@ -92,12 +94,23 @@ export class PatchCommit {
     const now = new SnapshotReader(this.#applied.at, this.#run.deps).passing(this.#run.locks);
     const getPairs = async (keys: readonly Uint8Array[], timeOfPart: () => CallTime) => {
       const others = keys.filter((key) => !this.#locked.has(keyText(key)));
+      for (const key of others) if (isIndexKey(key)) this.#places.addKey(key);
       const found = others.length === 0 ? [] : await now.getPairs(others, timeOfPart);
       let next = 0;
       return keys.map(keyText).map((name) => (this.#locked.has(name) ? this.#locked.get(name) : found[next++]));
     };
     const getPair = async (key: Uint8Array, time: CallTime) => (await getPairs([key], () => time))[0];
     return { reader: { getPair, getPairs }, preconditions: undefined };
+  }
+
+  /**
+   * An index may have refused the writes because of a commit that is later than the snapshot, in which the transaction has chosen them.
+   *
+   * @throws {TransactionError} with code `conflict` then, as the same writes would without a patch.
+   */
+  async throwIfLostBefore(refusal: unknown, time: CallTime): Promise<void> {
+    const isRefusal = refusal instanceof TransactionError && !refusal.isRetryable;
+    if (this.#applied !== undefined && isRefusal) await this.#throwIfLost(this.#applied.at, time);
   }
 
   /** The put that has followed such patches conflicts with any later commit, so the snapshot has the value that they would have found. */
@@ -201,8 +214,9 @@ export class PatchCommit {
     const { deps, writes } = this.#run;
     const written = new ReadSet();
     for (const { key } of writes.byKey.values()) if (!this.#run.locks.isLockedForUpdate(key)) written.addKey(key);
+    const places = this.#reads.usedView === undefined ? undefined : this.#places;
     try {
-      for (const keys of [written, this.#reads.checked])
+      for (const keys of [written, this.#reads.checked, places])
         await keys?.validateFor(this.#reads.validator(now), deps, time);
     } catch (error) {
       // Any other failure, such as a key that the user may write but not read, leaves the refusal standing.

@@ -59,7 +59,7 @@ export class TransactionEnd {
       // No wait may lie between this check and the change of the state, or a rollback could get in between.
       run.checkActive();
     }
-    if (!run.hasWrites && !locks.hasKeysForUpdate) return this.#committed(locks.start);
+    if (this.#sendsNothing) return this.#committed(locks.start);
     // From here on the transaction takes no call, since the commit would miss a further write.
     run.enter({ type: 'committing' });
     for (; ; time = run.time()) {
@@ -155,6 +155,10 @@ export class TransactionEnd {
     return state.type === 'active' && (mayReadOn || (begin.call === undefined && open.hasReads));
   }
 
+  get #sendsNothing(): boolean {
+    return !this.#run.hasWrites && !this.#run.locks.hasKeysForUpdate;
+  }
+
   /** Whether the writes need work before they can be sent. */
   get #hasLayers(): boolean {
     return this.usesCollections || this.#rows.areMissing || this.fences.length > 0;
@@ -175,6 +179,7 @@ export class TransactionEnd {
       if (isUnchecked || (!run.hasSnapshot && this.fences.length > 0)) throw new PreconditionError();
       run.patches.dropPreviews();
       for (const fence of locks.isOpen ? this.fences : []) await this.#raise(fence, time);
+      if (this.#sendsNothing) await this.#confirmFences(time);
     } catch (cause) {
       const error = time.explain(cause);
       throw await (error.code === 'lockTimeout' ? run.failIfFinal(error) : run.fail(error));
@@ -193,7 +198,12 @@ export class TransactionEnd {
     }
     const basis = () => (this.#patches ?? this.#reads).basis();
     const adding = (locks.isOpen || rows.areMissing) && deps.indexes.addRows(writes, basis, time);
-    if (adding) rows.schemaVersions = await adding;
+    try {
+      if (adding) rows.schemaVersions = await adding;
+    } catch (refusal) {
+      await this.#patches?.throwIfLostBefore(refusal, time);
+      throw refusal;
+    }
     rows.areMissing = false;
   }
 
@@ -205,6 +215,10 @@ export class TransactionEnd {
     if (raised !== undefined) writes.set(fence.key, raised);
     // The holder's transactions only read the fence, so that they do not conflict with each other.
     else this.#reads.checkFence(fence.key);
+  }
+
+  async #confirmFences(time: CallTime): Promise<void> {
+    for (const { confirm } of this.fences) await confirm?.(time);
   }
 
   /** Fixes the writes for one try of the commit. */
@@ -226,16 +240,17 @@ export class TransactionEnd {
       this.#reads.preconditions,
       this.#patches,
     );
-    const validate =
-      checked === undefined && !this.#rows.areLate
-        ? undefined
-        : async (commit: bigint, step: CallTime) => checked?.validateFor(this.#reads.validator(commit), deps, step);
+    const needsClient = this.#rows.areLate || this.fences.some(({ confirm }) => confirm !== undefined);
+    const validate = async (commit: bigint, step: CallTime): Promise<void> => {
+      await checked?.validateFor(this.#reads.validator(commit), deps, step);
+      await this.#confirmFences(step);
+    };
     const plan = {
       start: locks.start,
       primary,
       mutations,
       restsOn: this.#reads.restsOn,
-      reads: checked === undefined || this.#rows.areLate ? undefined : this.#reads.forLeader(checked),
+      reads: checked === undefined || needsClient ? undefined : this.#reads.forLeader(checked),
       patches: this.#patches,
       givesWay,
       hasTimeToGiveWay: () => run.hasTimeToGiveWay,
@@ -245,7 +260,7 @@ export class TransactionEnd {
       keepAlive: () => locks.keepAlive(),
       ttlMs: () => locks.ttlMs(),
     };
-    return new Committer(plan, deps, validate);
+    return new Committer(plan, deps, checked !== undefined || needsClient ? validate : undefined);
   }
 
   /** The first written key that another transaction of this client has to itself. */

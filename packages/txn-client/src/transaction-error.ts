@@ -25,7 +25,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `closed`: the client was closed.
  * - `rejected`: a store refused for a reason that retrying does not change, such as a missing permission.
  * - `damaged`: a key lies in a damaged part of a file, and no other replica has it.
- * - `fenced`: a later holder of the lock has committed a fenced transaction, or another process has taken a step of `migrate` over.
+ * - `fenced`: the lock that fences the transaction is lost or released, or another process has taken a step of `migrate` over.
  * - `duplicate`: two entries would have the same fields in a unique index, or a queue already has a job's id.
  * - `outOfBounds`: the sum of an increment or a patch would lie below its `min` or above its `max`.
  * - `notFound`: a patch without `initial` has found its key absent or expired.
