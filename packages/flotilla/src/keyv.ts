@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import { type Collection, TransactionError } from '@flotilla/transaction';
+import { type Collection, outside, TransactionError } from '@flotilla/transaction';
 import { type AdaptedDatabase, checkDatabase } from './adapted-database.ts';
 
 /** A collection takes no expiry beyond a hundred years. */
@@ -11,6 +11,7 @@ const keysPerPiece = 1000;
 
 /**
  * A store for Keyv 5 or 6 over a collection. Flotilla itself removes what has expired. `keyv.disconnect()` leaves the database open.
+ * Its calls are no part of a transaction whose callback makes them.
  *
  * Keyv 6 tells the kind of a store by which of its methods are declared `async`, and keeps the entries in memory if it finds no kind.
  */
@@ -47,33 +48,38 @@ export class FlotillaKeyv extends EventEmitter {
 
   /** The text that Keyv has stored. */
   async get<Value = string>(key: string): Promise<Value | undefined> {
-    return this.#collection.get(key) as Promise<Value | undefined>;
+    return outside(() => this.#collection.get(key)) as Promise<Value | undefined>;
   }
 
   /** Reads one snapshot. */
   async getMany<Value = string>(keys: readonly string[]): Promise<(Value | undefined)[]> {
-    return this.#collection.getMany(keys) as Promise<(Value | undefined)[]>;
+    return outside(() => this.#collection.getMany(keys)) as Promise<(Value | undefined)[]>;
   }
 
   async has(key: string): Promise<boolean> {
-    return this.#collection.has(key);
+    return outside(() => this.#collection.has(key));
   }
 
   /** As in Keyv, a lifetime of 0 means no expiry, and a negative one has already ended. Keyv passes a numeric string on as it got it. */
   async set(key: string, value: string, ttlMs?: number | string): Promise<void> {
     const lifeMs = Number(ttlMs ?? 0);
-    if (lifeMs < 0) await this.#collection.delete(key);
-    else await this.#collection.put(key, value, lifeMs > 0 && lifeMs <= longestTtlMs ? { ttlMs: lifeMs } : {});
+    const expiry = lifeMs > 0 && lifeMs <= longestTtlMs ? { ttlMs: lifeMs } : {};
+    if (lifeMs < 0) await outside(() => this.#collection.delete(key));
+    else await outside(() => this.#collection.put(key, value, expiry));
   }
 
   /** Resolves with whether the key existed. */
   async delete(key: string): Promise<boolean> {
     // Unlike `delete`, clearing the range of one key counts what it removes.
-    return (await this.#collection.clear({ ...(key !== '' && { start: key }), end: `${key}\0` })) > 0;
+    return (await outside(() => this.#collection.clear({ ...(key !== '' && { start: key }), end: `${key}\0` }))) > 0;
   }
 
   /** Deletes the keys of the namespace, or without one the keys that are in no namespace. */
   async clear(): Promise<void> {
+    await outside(() => this.#clear());
+  }
+
+  async #clear(): Promise<void> {
     if (this.#namespace) return void (await this.#collection.clear(rangeOf(this.#namespace)));
     const piece: { type: 'delete'; key: string }[] = [];
     for await (const key of this.#collection.keys()) {
@@ -85,7 +91,7 @@ export class FlotillaKeyv extends EventEmitter {
 
   /** The keys and values of a namespace, or those in no namespace, in one snapshot and in the order of the keys. */
   async *iterator<Value = string>(namespace?: string): AsyncGenerator<[string, Awaited<Value>], void> {
-    for await (const { key, value } of this.#collection.scan(namespace ? rangeOf(namespace) : {})) {
+    for await (const { key, value } of outside(() => this.#collection.scan(namespace ? rangeOf(namespace) : {}))) {
       if (namespace || !key.includes(separator)) yield [key, value as Awaited<Value>];
     }
   }

@@ -1,5 +1,5 @@
 import { type CloseOptions, Closing, closeOptionCheck } from '@flotilla/runtime';
-import type { BatchWrite, Collection, Snapshot, SnapshotOptions } from '@flotilla/transaction';
+import { type BatchWrite, type Collection, outside, type Snapshot, type SnapshotOptions } from '@flotilla/transaction';
 import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { type AdaptedDatabase, checkDatabase, closeWaitsOf } from './adapted-database.ts';
 import { LevelIterator, type LevelIteratorOptions, type LevelView } from './level-iterator.ts';
@@ -46,7 +46,10 @@ class LevelSnapshot extends OwnedSnapshot {
   }
 }
 
-/** An abstract-level 3 database over a collection. Closing it leaves the Flotilla database open. */
+/**
+ * An abstract-level 3 database over a collection. Closing it leaves the Flotilla database open. Its calls are no part of a transaction whose
+ * callback makes them.
+ */
 export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<Uint8Array, Key, Value> {
   readonly #database: SnapshotSource;
   readonly #collection: Collection<Uint8Array, Uint8Array>;
@@ -89,11 +92,17 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
   }
 
   protected _get(key: Uint8Array, { snapshot }: ReadOptions): Promise<Uint8Array | undefined> {
-    return keptIn(this.#calls, snapshot?.view.then((view) => view.get(key)) ?? this.#collection.get(key));
+    return keptIn(
+      this.#calls,
+      snapshot?.view.then((view) => view.get(key)) ?? outside(() => this.#collection.get(key)),
+    );
   }
 
   protected _getMany(keys: Uint8Array[], { snapshot }: ReadOptions): Promise<(Uint8Array | undefined)[]> {
-    return keptIn(this.#calls, snapshot?.view.then((view) => view.getMany(keys)) ?? this.#collection.getMany(keys));
+    return keptIn(
+      this.#calls,
+      snapshot?.view.then((view) => view.getMany(keys)) ?? outside(() => this.#collection.getMany(keys)),
+    );
   }
 
   protected async _has(key: Uint8Array, options: ReadOptions): Promise<boolean> {
@@ -145,12 +154,13 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
   }
 
   #takeView(): Promise<LevelView> {
-    const view = this.#database.snapshot().then((snapshot) => snapshot.in(this.#collection));
+    const view = outside(() => this.#database.snapshot()).then((snapshot) => snapshot.in(this.#collection));
     return keptIn(this.#snapshots, view);
   }
 
   async #write(write: () => Promise<unknown>): Promise<void> {
-    await keptIn(this.#calls, this.#snapshots.size === 0 ? write() : Promise.allSettled(this.#snapshots).then(write));
+    const inTurn = () => (this.#snapshots.size === 0 ? write() : Promise.allSettled(this.#snapshots).then(write));
+    await keptIn(this.#calls, outside(inTurn));
   }
 
   async #deleteAll(keys: AsyncIterable<Uint8Array>): Promise<void> {

@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { createAdapterFactory } from 'better-auth/adapters';
 import { getAuthTables } from 'better-auth/db';
-import { allOf, gt, gte, lt, lte, not, oneOf, startsWith } from 'flotilla';
+import { allOf, gt, gte, lt, lte, not, oneOf, outside, startsWith } from 'flotilla';
 
 const collectionOf = (db, model) => db.collection(`auth.${model}`, { values: 'structured' });
 
@@ -127,6 +127,13 @@ function compare(one = null, other = null) {
   return Number(one > other) - Number(one < other);
 }
 
+/** The program may call Better Auth from a transaction of its own, of which these calls are no part. */
+const allOutside = (calls) =>
+  Object.fromEntries(Object.entries(calls).map(([name, call]) => [name, (query) => outside(() => call(query))]));
+
+/** Better Auth calls its secondary storage and its hooks within `work`, and those may use the database without the adapter. */
+const transact = (db, work) => outside(() => db.transaction((tx) => outside(() => work(tx))));
+
 /** The adapter whose calls join the transaction `joined`, if there is one. */
 function adapterOf(db, options, indexes, joined) {
   // The writes of one transaction take turns, or two changes of one row would start from the same value.
@@ -185,7 +192,7 @@ function adapterOf(db, options, indexes, joined) {
     // A call for one row that has lost its condition must not hit just any row.
     const replaceOne = async (query, next) => (await replace(query, query.where.length > 0 ? 1 : 0, next))[0] ?? null;
 
-    return {
+    return allOutside({
       // With `generateId: false`, or a function that returns `false`, the database has to make the id.
       create: ({ model, data }) =>
         writing((tx) => insert(model, tx.in(collectionOf(db, model)), { ...data, id: data.id || randomUUID() })),
@@ -216,7 +223,7 @@ function adapterOf(db, options, indexes, joined) {
       consumeOne: (query) => replaceOne(query, () => undefined),
       delete: async (query) => void (await replaceOne(query, () => undefined)),
       deleteMany: async (query) => (await replace(query, Infinity, () => undefined)).length,
-    };
+    });
   };
 
   const config = {
@@ -224,7 +231,7 @@ function adapterOf(db, options, indexes, joined) {
     supportsArrays: true,
     supportsJSON: true,
     supportsNumericIds: false,
-    transaction: joined ? false : (work) => db.transaction((tx) => work(adapterOf(db, options, indexes, tx))),
+    transaction: joined ? false : (work) => transact(db, (tx) => work(adapterOf(db, options, indexes, tx))),
   };
   return createAdapterFactory({ config, adapter })(options);
 }

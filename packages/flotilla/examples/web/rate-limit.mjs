@@ -1,6 +1,7 @@
 // A store for @fastify/rate-limit. Copy it into your project; ../../docs/web.md shows its use.
 // A client's window is one entry { count, endsAt }, which its first request creates and which expires by itself.
 import { createHash } from 'node:crypto';
+import { outside } from 'flotilla';
 
 const longestBackoffMs = 365 * 86_400_000;
 
@@ -15,9 +16,10 @@ function scopeOf({ routeInfo, groupId, max, timeWindow }) {
 /** A key may come from a header, which can be longer than the key of an entry. */
 const shortened = (text) => (text.length > 200 ? createHash('sha256').update(text).digest('hex') : text);
 
-function answer(done, pending) {
+/** A request counts whatever becomes of a transaction from which it is made. */
+function answer(done, call) {
   const stateOf = ({ count = 0, endsAt = 0 } = {}) => ({ current: count, ttl: Math.max(0, endsAt - Date.now()) });
-  pending.then((window) => done(null, stateOf(window)), done);
+  outside(call).then((window) => done(null, stateOf(window)), done);
 }
 
 /** The option `store` of the plugin. `name` is the collection of the counts. */
@@ -38,16 +40,16 @@ export function flotillaStore(db, name = 'rateLimits') {
     }
 
     incr(client, done, windowMs, max) {
-      answer(done, this.#count(this.#keyOf(client), windowMs, max));
+      answer(done, () => this.#count(this.#keyOf(client), windowMs, max));
     }
 
     read(client, done) {
-      answer(done, windows.get(this.#keyOf(client)));
+      answer(done, () => windows.get(this.#keyOf(client)));
     }
 
     decr(client, done) {
       const refund = (window) => window && { ...window, count: Math.max(0, window.count - 1) };
-      answer(done, windows.update(this.#keyOf(client), refund));
+      answer(done, () => windows.update(this.#keyOf(client), refund));
     }
 
     #keyOf(client) {

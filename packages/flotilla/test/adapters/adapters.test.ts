@@ -79,3 +79,20 @@ describe('FlotillaKeyv', () => {
 test.each([FlotillaLevel, FlotillaKeyv])('%o says that it takes a database, and no path', (Adapter) => {
   expect(() => new Adapter('./data' as never, 'name')).toThrow('the first argument must be an open database');
 });
+
+test('the calls of both adapters are no part of a transaction that makes them', async () => {
+  const db = closedAfterTest(await open());
+  const [cache, level] = [
+    new Keyv({ store: new FlotillaKeyv(db), throwOnErrors: true }),
+    new FlotillaLevel(db, 'ships'),
+  ];
+  const attempts = await db.transaction(async (tx) => {
+    await Promise.all([cache.get('a'), cache.has('a'), cache.getMany(['a']), level.get('a'), level.keys().all()]);
+    await Promise.all([cache.clear(), level.clear()]);
+    await Promise.all([cache.set('a', 1), cache.set('b', 2), level.put('a', '1'), level.put('b', '2')]);
+    await Promise.all([cache.delete('b'), level.del('b')]);
+    tx.put('done', 'yes');
+    return tx.attempt;
+  });
+  expect([attempts, await cache.getMany(['a', 'b']), await level.keys().all()]).toEqual([1, [1, undefined], ['a']]);
+});

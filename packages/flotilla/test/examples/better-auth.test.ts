@@ -41,6 +41,30 @@ test.each([false, () => false] as const)('the adapter makes the ids with generat
   }
 });
 
+test.each(['by itself', 'inside a transaction'])('a sign-up keeps its session in a collection, %s', async (way) => {
+  await using db = await open();
+  const sessions = db.collection('sessions', { values: 'text' });
+  const options = {
+    database: flotillaAdapter(db),
+    baseURL: 'http://127.0.0.1:1',
+    secret: 'a secret for this test alone, 0123456789',
+    logger: { disabled: true },
+    emailAndPassword: { enabled: true, password: { hash: async (text: string) => text } },
+    secondaryStorage: {
+      get: (key: string) => sessions.get(key),
+      set: (key: string, value: string) => sessions.put(key, value),
+      delete: (key: string) => sessions.delete(key),
+    } as never,
+  };
+  await createAuthIndexes(db, options);
+  const body = { name: 'Ada', email: 'ada@example.org', password: 'a long password' };
+  const signUp = () => betterAuth(options).api.signUpEmail({ body });
+  const { token } = await (way === 'by itself'
+    ? signUp()
+    : db.transaction((tx) => signUp().finally(() => tx.put('invited', 'ada'))));
+  expect(await sessions.has(token as string)).toBe(true);
+});
+
 test('a row is consumed once', async () => {
   const { adapter, addUser } = await start();
   await addUser('ada');
