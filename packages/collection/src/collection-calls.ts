@@ -38,7 +38,7 @@ export interface CollectionBase<Value = unknown, Key = string, Input = Value> {
   delete(key: Key, options?: Options<Condition>): Promise<void>;
   /**
    * Replaces a value by what `change` returns, and deletes the key for `deleteEntry`. Resolves with the value as it is stored.
-   * `undefined` leaves an absent key absent, and is refused for an entry that exists. The expiry stays, unless an option says otherwise. `change` runs again after a conflict.
+   * `undefined` leaves an absent key absent, and is refused for an entry that exists. The expiry stays, unless an option says otherwise. `change` runs again after a conflict, and may write to the database only in `outside`.
    */
   update<Next extends Value | typeof deleteEntry | undefined>(
     key: Key,

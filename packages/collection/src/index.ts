@@ -34,6 +34,7 @@ export type { EntryRange, KeyRange } from './entries/key-range.ts';
 export type { AddOptions } from './entries/new-key.ts';
 export type { Page, PageOptions } from './entries/pager.ts';
 export {
+  beginOuterRead,
   outside,
   outsideClosures,
   refusalInClosure,

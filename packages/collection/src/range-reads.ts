@@ -1,5 +1,5 @@
 import { type CallKind, weightOfRange } from '@flotilla/client/routing';
-import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
+import type { BytePair, FirstScan, OuterRead, PairReader } from '@flotilla/txn-client';
 import { admit, goesNearby } from '@flotilla/txn-client';
 import { checkOptions, checkRange, type ReadOptions, readOptions, throwIfCancelled } from './call-options.ts';
 import type { CollectionDependencies } from './collection-dependencies.ts';
@@ -11,6 +11,7 @@ import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { nearbyReaderOf } from './entries/nearby-reads.ts';
 import type { Page, Pager } from './entries/pager.ts';
 import { preparedNow } from './entries/prepared-items.ts';
+import { beginOuterRead } from './entries/running-closures.ts';
 import { Aggregation } from './rows/aggregation.ts';
 import { keySource, type Listing } from './rows/listing.ts';
 import { selectorOf } from './rows/where.ts';
@@ -34,7 +35,9 @@ export class RangeReads<Value, Key> {
     this.#deps = deps;
   }
 
-  snapshot(options: ReadOptions, first?: FirstScan): Promise<PairReader> {
+  /** The snapshot of one call. `outerRead` is what `beginOuterRead` has returned for the call. */
+  snapshot(options: ReadOptions, outerRead: OuterRead | undefined, first?: FirstScan): Promise<PairReader> {
+    if (outerRead !== undefined) return this.#deps.snapshotReader(options, first, outerRead);
     return (
       nearbyReaderOf(this.#deps, this.#shape.prefix, options)?.forLookup(options, first) ??
       this.#deps.snapshotReader(options, first)
@@ -51,7 +54,8 @@ export class RangeReads<Value, Key> {
     const shape = this.#shape;
     const stored = shape.storedRange(range, range.reverse);
     const selector = selectorOf(shape, range);
-    const snapshot = () => this.snapshot(limits);
+    const outerRead = beginOuterRead(this.#deps.home);
+    const snapshot = () => this.snapshot(limits, outerRead);
     async function* pairs() {
       yield* listing.pairs(keySource(await snapshot(), shape.prefix, stored, selector));
     }
@@ -66,14 +70,20 @@ export class RangeReads<Value, Key> {
     const stored = this.#shape.storedRange(range);
     const aggregation = new Aggregation(this.#shape, range);
     const deps = this.#deps;
+    const outerRead = beginOuterRead(deps.home);
     const read = async () => {
       const { totals } = aggregation;
       // Nearby replicas have no pushdown scans, but can count.
-      if (totals.isCount && totals.where === undefined && goesNearby(deps, limits.maxStaleMs))
+      if (
+        totals.isCount &&
+        totals.where === undefined &&
+        outerRead === undefined &&
+        goesNearby(deps, limits.maxStaleMs)
+      )
         totals.addCount(
           await visitEntries(deps, stored, false, limits, nearbyReaderOf(deps, this.#shape.prefix, limits)),
         );
-      else await aggregation.addRange(await this.snapshot(limits), stored);
+      else await aggregation.addRange(await this.snapshot(limits, outerRead), stored);
       return aggregation;
     };
     return admit(deps, limits, weightOfRange(undefined), read, kindOfRead(limits));
@@ -106,10 +116,12 @@ export class RangeReads<Value, Key> {
         throwIfCancelled(signal);
         return itemOf(pair);
       };
+      const outerRead = beginOuterRead(deps.home);
+      const snapshot = () => this.snapshot({ maxStaleMs, signal, timeoutMs }, outerRead);
       const items =
-        selector === undefined
+        selector === undefined && outerRead === undefined
           ? scanEntries(deps, nearbyReaderOf(deps, this.#shape.prefix, limits), rest, { ...limits, limit }, itemOf)
-          : itemsOf(() => this.snapshot({ maxStaleMs, signal, timeoutMs }), rest, selector, limit, unlessCancelled);
+          : itemsOf(snapshot, rest, selector, limit, unlessCancelled);
       return admittedItems(items, (first) =>
         admit(deps, limits, weightOfRange(range.limit), () => first(), kindOfRead(limits)),
       );

@@ -40,7 +40,7 @@ import { readEntryNearby } from './entries/nearby-reads.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
 import { failingWith } from './entries/prepared-items.ts';
-import { refuseInClosures } from './entries/running-closures.ts';
+import { beginOuterRead, refuseInClosures } from './entries/running-closures.ts';
 import { freshReader, withinTime } from './entries/timed-call.ts';
 import { formatVersion, looksLikeVersion } from './entries/version.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
@@ -145,12 +145,14 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   async getMany(keys: Many<Key>, given?: ReadOptions): Promise<(Value | undefined)[]> {
     const options = checkOptions('getMany', given, readOptions);
     const stored = Array.from(checkedIterable('keys', keys), (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
+    const outerRead = beginOuterRead(this.#deps.home);
+    const maxStaleMs = outerRead === undefined ? options?.maxStaleMs : undefined;
     const read = async (time: CallTime) => {
-      const nearby = NearbyReader.for(this.#deps, options?.maxStaleMs, { type: 'entries', keys: stored });
+      const nearby = NearbyReader.for(this.#deps, maxStaleMs, { type: 'entries', keys: stored });
       const reader = nearby ?? (await freshReader(this.#deps, time));
-      return (await reader.getPairs(stored, () => time)).map(
-        (pair) => pair && this.#shape.decode(pair.key, pair.value),
-      );
+      const pairs = await reader.getPairs(stored, () => time);
+      if (outerRead !== undefined) for (const key of stored) outerRead.addKey(key);
+      return pairs.map((pair) => pair && this.#shape.decode(pair.key, pair.value));
     };
     return admit(
       this.#deps,
@@ -402,13 +404,13 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   }
 
   #indexView(name: string): Index<Value, Key> {
-    const { indexes } = this.#deps;
+    const { home, indexes } = this.#deps;
     return new CollectionIndexView(this.#shape, name, this.#deps, {
       options: readOptions,
-      reader: (options, first) => this.#ranges.snapshot(options, first),
+      reader: (options, first) => this.#ranges.snapshot(options, beginOuterRead(home), first),
       knownIndexes: indexes.knownIndexes,
       latest: (known, key, fields, options) =>
-        !goesNearby(this.#deps, options?.maxStaleMs)
+        !goesNearby(this.#deps, options?.maxStaleMs) && beginOuterRead(home) === undefined
           ? withinTime(this.#deps, options, (time) => lookUpLatest(this.#deps, this.#shape, known, key, fields, time))
           : undefined,
       admit: (limits, weight, work) => admit(this.#deps, limits, weight, () => work(), kindOfRead(limits)),
@@ -418,12 +420,18 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   #read(call: string, key: Key, given: ReadOptions | undefined): Promise<BytePair | undefined> {
     const options = checkOptions(call, given, readOptions);
     const stored = this.#shape.storedKey(key);
-    const maxStaleMs = options?.maxStaleMs;
+    const outerRead = beginOuterRead(this.#deps.home);
+    const maxStaleMs = outerRead === undefined ? options?.maxStaleMs : undefined;
     const read = (time: CallTime) =>
       maxStaleMs === undefined
         ? readEntry(this.#deps, stored, time)
         : readEntryNearby(this.#deps, stored, maxStaleMs, time);
-    return admit(this.#deps, options, 1, (time) => withinTime(this.#deps, time, read), kindOfRead(options));
+    const reading = admit(this.#deps, options, 1, (time) => withinTime(this.#deps, time, read), kindOfRead(options));
+    if (outerRead === undefined) return reading;
+    return reading.then((pair) => {
+      outerRead.addKey(stored);
+      return pair;
+    });
   }
 }
 

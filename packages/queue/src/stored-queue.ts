@@ -168,12 +168,13 @@ export class StoredQueue<Value> implements Queue<Value> {
     return this.#reader.get(id, options);
   }
 
+  /** This and `drained` wait for what they read to change, with which a transaction around them would conflict in every attempt. */
   ended(id: string, options?: Options): Promise<JobInfo<Value> | undefined> {
-    return awaitEnd(this.#reader, this.#store, id, options);
+    return outsideClosures(() => awaitEnd(this.#reader, this.#store, id, options));
   }
 
   drained(options?: DrainOptions): Promise<void> {
-    return awaitDrained(this.#store, options);
+    return outsideClosures(() => awaitDrained(this.#store, options));
   }
 
   list(range?: JobRange, options?: unknown): JobList<Value> {

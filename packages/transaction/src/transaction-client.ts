@@ -1,4 +1,5 @@
 import {
+  beginOuterRead,
   type ChangeCalls,
   ChangeFeeds,
   type ChangesOptions,
@@ -161,7 +162,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
       transactAside: (body, { options: { signal, sinceMs, timeoutMs } }, { attempts, beginsWithoutSnapshot = false }) =>
         transactions.run(body, { attempts, signal, timeoutMs }, { beginsWithoutSnapshot, sinceMs }),
       transactWithoutSnapshot,
-      snapshotReader: (options, first) => transactions.snapshot(options, undefined, first),
+      snapshotReader: (options, first, outerRead) => transactions.snapshot(options, { first, outerRead }),
       indexes,
     };
     this.#queues = {
@@ -178,7 +179,12 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
       leaderTimestamps: transactions.deps.leaderTimestamps,
       timestamps: transactions.deps.timestamps,
       transactWithoutSnapshot,
-      transact: (body, options, weight) => transactions.run(body, options, { weight }),
+      // Inside a callback a whole call of a queue only reads, since its writes are refused there.
+      transact: (body, options, weight) =>
+        transactions.run(body, options, {
+          weight,
+          outerRead: weight === undefined ? undefined : beginOuterRead(transactions.home),
+        }),
     };
   }
 

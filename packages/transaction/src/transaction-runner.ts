@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import { currentCall, type RawClientConfig, type StoreChannels } from '@flotilla/client';
 import { type CallKind, type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import {
+  beginOuterRead,
   type CollectionCalls,
   type ConfinedDependencies,
   DatabaseSnapshot,
@@ -40,6 +41,7 @@ import {
   LockResolver,
   NearbyReader,
   NearbyReplicas,
+  type OuterRead,
   optionCheck,
   type ReadView,
   RegionRequests,
@@ -94,8 +96,8 @@ export type JoinCalls = CollectionCalls & {
   /** Adds jobs to a queue in this transaction. */
   in<Value, Input>(queue: Queue<Value, Input>): TransactionQueue<Input>;
   /**
-   * Calls `work` at once, and returns its result. In it the database takes the writes and transactions that it refuses inside a closure. They
-   * are no part of this transaction: they outlast its rollback, and each run repeats them.
+   * Calls `work` at once, and returns its result. In it the database takes the writes and transactions that it refuses inside a callback. They
+   * are no part of this transaction: they outlast its rollback, and each attempt repeats them. The commit does not check the reads of `work`.
    */
   outside<Result>(work: () => Result): Result;
   /** As `getForUpdate` for a list, with one request for each region. The values have the order of the keys. */
@@ -116,6 +118,14 @@ export interface RunPlan {
   readonly beginsWithoutSnapshot?: boolean;
   /** For a part of a call: when the call's time began to run, by the monotonic clock. */
   readonly sinceMs?: number | undefined;
+  /** For a call that only reads, and that the callback of a transaction has made through the outer handle. */
+  readonly outerRead?: OuterRead | undefined;
+}
+
+/** How a snapshot is taken, apart from its caller's options. */
+interface SnapshotPlan extends Pick<RunPlan, 'outerRead' | 'sinceMs'> {
+  /** The scan with which a snapshot of the present begins. */
+  readonly first?: FirstScan | undefined;
 }
 
 /** A transaction of the program mostly reads and then writes. */
@@ -252,11 +262,11 @@ export class TransactionRunner<Data> {
         const skipsSnapshot = retries.isFirstRun && plan.beginsWithoutSnapshot === true;
         const tx =
           (skipsSnapshot ? this.#beginWithoutSnapshot(options, call) : undefined) ??
-          (await this.#begin(options, retries.runWithSnapshot(), call));
+          (await this.#begin(options, retries.runWithSnapshot(), call, plan.outerRead));
         currentCall()?.noteRun();
         retries.noteBegun(tx.snapshotVersion as bigint);
         try {
-          const result = await (isOfProgram ? runAsClosure(this.home, 'transaction', () => body(tx)) : body(tx));
+          const result = await (isOfProgram ? runAsClosure(this.home, 'transaction', () => body(tx), tx) : body(tx));
           await tx.commit();
           return result;
         } catch (error) {
@@ -283,16 +293,19 @@ export class TransactionRunner<Data> {
   /** A snapshot for the program, which waits for admission. Its versions are held from now on, since the first read may come late. */
   async admittedSnapshot(given: SnapshotOptions = {}): Promise<DatabaseSnapshot<Data>> {
     const options = checkOptionsOf.snapshot(given);
+    const outerRead = options.agoMs === undefined && options.at === undefined ? beginOuterRead(this.home) : undefined;
     const take = async (time: CallTime) => {
-      const snapshot = await this.snapshot(options, time.options.sinceMs);
+      const snapshot = await this.snapshot(options, { sinceMs: time.options.sinceMs, outerRead });
       snapshot.keepOpen();
       return snapshot;
     };
     return admit(this.deps, options, 1, take, opening);
   }
 
-  /** `sinceMs` is when the call's time began to run. A snapshot of the present begins with the scan `first`, if that is given. */
-  async snapshot(options: SnapshotOptions = {}, sinceMs?: number, first?: FirstScan): Promise<DatabaseSnapshot<Data>> {
+  async snapshot(
+    options: SnapshotOptions = {},
+    { first, outerRead, sinceMs }: SnapshotPlan = {},
+  ): Promise<DatabaseSnapshot<Data>> {
     const { agoMs, at, maxStaleMs, signal, timeoutMs } = options;
     this.#checkOpen();
     checkMs('timeoutMs', timeoutMs);
@@ -303,21 +316,26 @@ export class TransactionRunner<Data> {
     }
     const limits = { signal, timeoutMs };
     const time = new CallTime(this.deps, limits, undefined, sinceMs);
-    const nearby = NearbyReader.for(this.deps, maxStaleMs, { type: 'all' });
+    const nearby = outerRead === undefined ? NearbyReader.for(this.deps, maxStaleMs, { type: 'all' }) : undefined;
     if (nearby !== undefined) {
       await nearby.snapshot.take(time).catch(rethrow);
       return this.#snapshotOf(nearby, limits);
     }
     if (first !== undefined) {
       const reader = await SnapshotReader.forScan(first.range, first.pairs, this.deps, time).catch(rethrow);
-      return this.#snapshotOf(reader, limits);
+      return this.#snapshotOf(reader, limits, outerRead);
     }
     const reader = await readerAt(options, this.deps, this.#schedulerClient, time).catch(rethrow);
-    return this.#snapshotOf(reader, limits);
+    return this.#snapshotOf(reader, limits, outerRead);
   }
 
-  #snapshotOf(reader: SnapshotReader, limits: Pick<SnapshotOptions, 'signal' | 'timeoutMs'>): DatabaseSnapshot<Data> {
+  #snapshotOf(
+    reader: SnapshotReader,
+    limits: Pick<SnapshotOptions, 'signal' | 'timeoutMs'>,
+    outerRead?: OuterRead,
+  ): DatabaseSnapshot<Data> {
     const use = this.#hold.followUse(reader);
+    reader.memory.marks = outerRead?.marks;
     return new DatabaseSnapshot(this.home, reader, this.#codec, {
       config: this.deps.config,
       time: () => {
@@ -325,6 +343,7 @@ export class TransactionRunner<Data> {
         return new CallTime(this.deps, limits);
       },
       use,
+      reads: outerRead,
       guard: (work) => {
         if (reader.isEnded) {
           const text = 'the snapshot has ended with the block of its `await using`';
@@ -372,7 +391,12 @@ export class TransactionRunner<Data> {
   }
 
   /** All steps of a closure's run share `time`. */
-  async #begin(options: BeginOptions, run: Run, time: CallTime): Promise<DatabaseTransaction<Data> & JoinCalls> {
+  async #begin(
+    options: BeginOptions,
+    run: Run,
+    time: CallTime,
+    outerRead?: OuterRead,
+  ): Promise<DatabaseTransaction<Data> & JoinCalls> {
     const deps = this.deps;
     const startMs = deps.runtime.clock.monotonicMs();
     try {
@@ -381,6 +405,7 @@ export class TransactionRunner<Data> {
         startMs,
         ...run,
         call: run === byHand ? undefined : time,
+        outerRead,
       };
       const transaction = new DatabaseTransaction(this.home, beginning, options, this.#codec, deps);
       this.#hold.follow(transaction);

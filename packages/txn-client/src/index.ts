@@ -52,6 +52,7 @@ export { NearbyReplicas } from './nearby/nearby-replicas.ts';
 export { noteBasisOfWrite } from './nearby/seen-answers.ts';
 export { getNearby, goesNearby, NearbyReader } from './nearby-reader.ts';
 export { optionCheck } from './option-check.ts';
+export type { OuterRead } from './outer-reads.ts';
 export type { KeyPatch } from './patched-key.ts';
 export { maxPreconditionValueBytes, PreconditionError } from './preconditions.ts';
 export { withinRowLimits } from './pushdown-scans.ts';

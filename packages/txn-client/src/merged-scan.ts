@@ -2,7 +2,7 @@ import { compareKeys, isReservedKey, isReservedRange } from '@flotilla/region';
 import { matcherOf } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { ByteRange } from './range-scan.ts';
-import type { ReadSet, ScanProgress } from './read-set.ts';
+import type { ReadNotes, ScanProgress } from './read-set.ts';
 import type { BufferedWrite, WriteBuffer } from './write-buffer.ts';
 
 /** Puts a reader's own writes in their places among the pages of a scan, and notes how far the caller has read. */
@@ -15,7 +15,7 @@ export class MergedScan {
   #write: BufferedWrite | undefined;
   #left: number;
 
-  constructor(range: ByteRange, limit: number, writes: WriteBuffer | undefined, reads: ReadSet | undefined) {
+  constructor(range: ByteRange, limit: number, writes: WriteBuffer | undefined, reads: ReadNotes | undefined) {
     this.#progress = { range, last: undefined, isWhole: false };
     this.#isFollowed = reads !== undefined;
     reads?.addScan(this.#progress);

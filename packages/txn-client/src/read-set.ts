@@ -20,6 +20,12 @@ export interface ScanProgress {
   isWhole: boolean;
 }
 
+/** Takes note of what a reader reads. */
+export interface ReadNotes {
+  addKey(key: Uint8Array): unknown;
+  addScan(scan: ScanProgress): void;
+}
+
 /** A transaction that checks its reads. */
 export interface Validator {
   /** The snapshot of the reads. */
@@ -47,7 +53,7 @@ const maxLongRangesUnderWay = 4;
 const { Transactions } = flotillapb;
 
 /** Keys and ranges that a transaction has read, and the check that they are unchanged. */
-export class ReadSet {
+export class ReadSet implements ReadNotes {
   /** By `keyText`. */
   readonly #keys = new Map<string, { readonly key: Uint8Array; isOverwritten: boolean }>();
   readonly #scans: ScanProgress[] = [];

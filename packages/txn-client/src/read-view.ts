@@ -11,7 +11,7 @@ import { MergedScan } from './merged-scan.ts';
 import { optionCheck } from './option-check.ts';
 import type { ByteRange } from './range-scan.ts';
 import type { PairAhead } from './read-memory.ts';
-import type { ReadSet } from './read-set.ts';
+import type { ReadNotes } from './read-set.ts';
 import { addPairs, addRange, countLasting, matchingPairs } from './row-reads.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 import type { SnapshotUse } from './snapshot-use.ts';
@@ -56,7 +56,7 @@ export interface ViewOptions {
   /** The reader's own writes, which it sees. */
   readonly writes?: WriteBuffer | undefined;
   /** Takes note of what is read. */
-  readonly reads?: ReadSet | undefined;
+  readonly reads?: ReadNotes | undefined;
   /** Holds the versions of a snapshot. Those of a transaction are held until it ends. */
   readonly use?: SnapshotUse | undefined;
   /** Runs what may fail. */

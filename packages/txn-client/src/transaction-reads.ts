@@ -4,6 +4,7 @@ import { checkedReadsOf } from './checked-reads.ts';
 import type { CommitBasis } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import type { DataCodec } from './data-codec.ts';
+import { type OuterRead, OuterReads } from './outer-reads.ts';
 import { PreconditionReader, Preconditions } from './preconditions.ts';
 import type { CommitPlan } from './prewriter.ts';
 import { ReadSet, type Validator } from './read-set.ts';
@@ -24,7 +25,9 @@ const pagesPerCheck = 64;
  * | serializable | all reads, but for the keys that it overwrites: their prewrite finds any change |
  * | snapshot     | the keys that it has both read and patched                                     |
  *
- * Invariant: all reads see one snapshot. Its timestamp moves only to a time at which all that was read is still the same.
+ * The reads that its callback makes through the outer handle count as its own.
+ *
+ * Invariant: all of its own reads see one snapshot. Its timestamp moves only to a time at which all that was read is still the same.
  */
 export class TransactionReads<Data> {
   /** The entry for whose expiry a check has failed. The next run reserves it as if it wrote it, and so waits for the entry's other readers. */
@@ -41,8 +44,10 @@ export class TransactionReads<Data> {
   /** Under snapshot isolation, the keys that were patched, by their `keyText`. */
   #patched: Map<string, Uint8Array> | undefined;
   readonly #fences: Uint8Array[] = [];
-  /** Made with the view of a serializable transaction. */
+  /** Made at the first read of a serializable transaction. */
   #marks: ScanMarks | undefined;
+  /** Made at the first outer read. */
+  #outer: OuterReads | undefined;
   #checked: ReadSet | undefined;
   #hasFailedToCatchUp = false;
   /** Made at the first read. */
@@ -62,8 +67,11 @@ export class TransactionReads<Data> {
   /**
    * What the commit checks; `undefined` for nothing. Ask before the prewrite begins: from then on the answer stays, because each further try
    * has to commit in the way that the locks tell others.
+   *
+   * @throws {TransactionError} with code `conflict` if a read cannot be checked.
    */
   get checked(): ReadSet | undefined {
+    if (this.#outer?.uncheckedKey !== undefined) throw lostTo(this.#outer.uncheckedKey);
     if (this.#run.locks.isOpen) this.#checked = this.#toCheck();
     return this.#checked;
   }
@@ -81,6 +89,23 @@ export class TransactionReads<Data> {
   /** Has the commit check that a fence is unchanged. */
   checkFence(key: Uint8Array): void {
     this.#fences.push(key);
+  }
+
+  /** Begins a read that the transaction's callback makes through the outer handle. */
+  beginOuterRead(): OuterRead {
+    // The upkeep of indexes does not learn what such a read finds, and would assume an entry to be absent that the callback has just read.
+    this.mayAssume = false;
+    this.#outer ??= new OuterReads(this.#noted, this.#ensureMarks());
+    return this.#outer.begin();
+  }
+
+  endOuterReads(): void {
+    this.#outer?.end();
+  }
+
+  #ensureMarks(): ScanMarks | undefined {
+    if (this.#isSerializable) this.#marks ??= new ScanMarks();
+    return this.#marks;
   }
 
   /** Takes in that the caller has put or deleted the key with this `keyText`. */
@@ -115,9 +140,9 @@ export class TransactionReads<Data> {
     return this.#view;
   }
 
-  /** A lock for update counts as a read too. */
+  /** An outer read and a lock for update count too. */
   get hasRead(): boolean {
-    return this.#view !== undefined || this.#run.locks.hasKeysForUpdate;
+    return this.#view !== undefined || this.#outer !== undefined || this.#run.locks.hasKeysForUpdate;
   }
 
   get restsOn(): CommitPlan['restsOn'] {
@@ -196,6 +221,7 @@ export class TransactionReads<Data> {
       const isChecked = noted === undefined ? this.#view === undefined : noted.size === size;
       if (!isChecked || now < newest) throw lostTo(key, newest);
       this.#caughtUpTo = now;
+      this.#outer?.noteMove();
       this.#view?.moveTo(this.snapshotReader());
     } catch (cause) {
       this.#hasFailedToCatchUp = true;
@@ -222,13 +248,13 @@ export class TransactionReads<Data> {
       throw await run.failIfFinal(toTransactionError(cause));
     };
     const reader = this.snapshotReader();
-    this.#marks = this.#isSerializable ? new ScanMarks() : undefined;
-    reader.memory.marks = this.#marks;
+    const { outerRead } = run.begin;
+    reader.memory.marks = this.#ensureMarks() ?? outerRead?.marks;
     return new ViewReader(reader, this.#codec, {
       config: run.deps.config,
       time: () => run.time(),
       writes: run.writes,
-      reads: this.#noted,
+      reads: this.#noted ?? outerRead,
       guard: (read) => {
         run.open.beginRead();
         return read().then(succeed, fail);

@@ -4,6 +4,7 @@ import type { ClientDependencies, Reader } from './client-dependencies.ts';
 import { abortedByOperator } from './contention-errors.ts';
 import { HeldLocks } from './held-locks.ts';
 import { OpenCalls } from './open-calls.ts';
+import type { OuterRead } from './outer-reads.ts';
 import { PatchBuffer } from './patch-buffer.ts';
 import type { Reservation } from './reservation.ts';
 import { reserveMs } from './reservation-wait.ts';
@@ -37,6 +38,8 @@ export interface Beginning {
   readonly isOfLibrary?: boolean | undefined;
   /** Whether the upkeep of indexes may assume what it would have to read. A further run has to follow a conflict then. */
   readonly mayAssume?: boolean | undefined;
+  /** For a transaction of the library that only reads, on behalf of the callback of another. */
+  readonly outerRead?: OuterRead | undefined;
   /** The reservation under which the transaction runs again. */
   readonly reservation?: Reservation | undefined;
 }

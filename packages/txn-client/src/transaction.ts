@@ -11,6 +11,7 @@ import { type DependentValue, ReplacedValues } from './dependent-values.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import { checkLockCount, LockingReads } from './locking-reads.ts';
 import { optionCheck } from './option-check.ts';
+import type { OuterRead } from './outer-reads.ts';
 import type { KeysOrRange } from './patch-buffer.ts';
 import type { KeyPatch } from './patched-key.ts';
 import { ownScanOptions, type Pair, type ScanOptions } from './read-view.ts';
@@ -136,6 +137,16 @@ export class ClientTransaction<Data> implements Transaction<Data> {
    */
   noteChoice(range: ReadRange): void {
     this.#choice = range;
+  }
+
+  /** Has the commit check a read that the transaction's callback makes through the outer handle. This never throws. */
+  beginOuterRead(): OuterRead {
+    return this.#reads.beginOuterRead();
+  }
+
+  /** Takes in that the callback has ended. Outer reads that go on are then noted no further. */
+  endOuterReads(): void {
+    this.#reads.endOuterReads();
   }
 
   /** Has the upkeep of indexes read everything, because preconditions have just failed. */

@@ -1,18 +1,22 @@
 // The callbacks within which the present code runs: those of `transaction`, `update` and `rewrite`. Each may run again, and its attempt may
 // come to nothing, so a write that it makes on the side would be repeated, and outlast a failure. The calls that write are refused there, at
-// their very beginning.
+// their very beginning. The calls that read are allowed, and tell the transaction what they read, so that its commit checks that too.
 //
 // The callback travels in the asynchronous context, which timers and sockets inherit too. So only the calls of a program ask for it, and
 // the library calls a program's handlers outside of it.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { types } from 'node:util';
+import type { ClientTransaction, OuterRead } from '@flotilla/txn-client';
 import { invalid, shown } from '../call-options.ts';
 import { type Home, isSameDatabase } from './collection-home.ts';
 
-/** One attempt of a callback. Whatever the attempt has started may keep this alive, so it does not hold the transaction. */
+type CheckingTransaction = Pick<ClientTransaction<unknown>, 'beginOuterRead' | 'endOuterReads'>;
+
+/** One attempt of a callback. Whatever the attempt has started may keep this alive, so it lets go of the transaction at its end. */
 interface ClosureRun {
   readonly home: Home;
   readonly call: 'transaction' | 'update' | 'rewrite';
+  tx: CheckingTransaction | undefined;
   hasEnded: boolean;
 }
 
@@ -23,14 +27,17 @@ const running = (): ClosureRun[] => (runs.getStore() ?? []).filter(({ hasEnded }
 const runOn = (home: Home): ClosureRun | undefined =>
   runs.getStore()?.findLast((run) => !run.hasEnded && isSameDatabase(run.home, home));
 
-/** Runs the callback of a `call` on the database `home`. A callback that returns at once costs no promise. */
+/** Runs the callback of a `call` on the database `home`. `tx` checks its outer reads. A callback that returns at once costs no promise. */
 export function runAsClosure<Result>(
   home: Home,
   call: ClosureRun['call'],
   closure: () => Result | PromiseLike<Result>,
+  tx?: CheckingTransaction,
 ): Result | Promise<Result> {
-  const run: ClosureRun = { home, call, hasEnded: false };
+  const run: ClosureRun = { home, call, tx, hasEnded: false };
   const end = (): void => {
+    run.tx?.endOuterReads();
+    run.tx = undefined;
     run.hasEnded = true;
   };
   let result: Result | Promise<Result> | undefined;
@@ -61,6 +68,22 @@ export function outsideClosures<Result>(work: () => Result, home?: Home): Result
  */
 export function outside<Result>(work: () => Result): Result {
   return outsideClosures(work);
+}
+
+/**
+ * Where a read of the database `home` has to note what it reads, if the callback of a transaction on that database is running. Such a read
+ * must not be older than the transaction, and so ignores `maxStaleMs`.
+ */
+export function beginOuterRead(home: Home): OuterRead | undefined {
+  return runOn(home)?.tx?.beginOuterRead();
+}
+
+/** Binds a function to the callbacks that are running now. A scan belongs to the place of its call, wherever its first item is asked for. */
+export function boundToClosures<Args extends unknown[], Result>(
+  work: (...args: Args) => Result,
+): (...args: Args) => Result {
+  const present = runs.getStore();
+  return (...args) => (runs.getStore() === present ? work(...args) : runs.run(present ?? [], work, ...args));
 }
 
 /**

@@ -1,4 +1,11 @@
-import type { CallTime, ClientDependencies, ClientTransaction, FirstScan, PairReader } from '@flotilla/txn-client';
+import type {
+  CallTime,
+  ClientDependencies,
+  ClientTransaction,
+  FirstScan,
+  OuterRead,
+  PairReader,
+} from '@flotilla/txn-client';
 import type { CollectionCallOptions as Options } from '../call-options.ts';
 import type { IndexMaintainer } from './index-maintainer.ts';
 
@@ -18,7 +25,7 @@ export interface IndexDependencies extends ClientDependencies {
   ) => Promise<Result>;
   /** As `transact`, but the first run has no snapshot if the client has a write id for it. That run has a conflict if it reads. */
   readonly transactWithoutSnapshot: IndexDependencies['transact'];
-  /** A reader of a new snapshot, whose versions are kept while it is used. */
-  readonly snapshotReader: (options: Options, first?: FirstScan) => Promise<PairReader>;
+  /** A reader of a new snapshot, whose versions are kept while it is used. It tells `outerRead` what it reads. */
+  readonly snapshotReader: (options: Options, first?: FirstScan, outerRead?: OuterRead) => Promise<PairReader>;
   readonly indexes: IndexMaintainer;
 }

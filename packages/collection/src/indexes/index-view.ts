@@ -12,6 +12,7 @@ import type { Entry } from '../entries/entry.ts';
 import { type Page, type PageOptions, Pager, type PlacedPair, pageOptions } from '../entries/pager.ts';
 import { overlapOf, partsIn } from '../entries/part-bounds.ts';
 import { preparedNow } from '../entries/prepared-items.ts';
+import { boundToClosures } from '../entries/running-closures.ts';
 import { indexCalls } from '../observed-calls.ts';
 import type { Accumulation } from '../rows/accumulation.ts';
 import { Aggregation, aggregateOptions } from '../rows/aggregation.ts';
@@ -368,7 +369,10 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
       const items = this.#scan(call, own, args[1], this.#selectorIn(own), itemOf);
       return this.#source.admit === undefined
         ? items
-        : admittedItems(items, (first) => this.#admitRange([own, args[1]], first));
+        : admittedItems(
+            items,
+            boundToClosures((first) => this.#admitRange([own, args[1]], first)),
+          );
     });
   }
 
