@@ -67,7 +67,11 @@ test.for(Object.entries(ways))('%s has pages in both directions, with a filter a
   ]);
   let examined = 0;
   const filter = ({ key }: { readonly key: string }) => ++examined > 0 && key === 'k09';
-  expect([await walk(read, { filter, maxExamined: 4 }), examined]).toEqual([[[], [], ['k09']], 12]);
+  expect([await walk(read, { filter, maxExamined: 4 }), examined]).toEqual([[['k09'], []], 12]);
+  const two = ({ key }: { readonly key: string }) => key === 'k01' || key === 'k09';
+  expect(await walk(read, { filter: two, maxExamined: 4 })).toEqual([['k01'], ['k09'], []]);
+  // A cursor can be decoded, so it must not depend on the entries that are left out.
+  expect((await read({ filter: two, maxExamined: 4 })).cursor).toBe((await read({ limit: 2 })).cursor);
   const { cursor } = await read({ limit: 3, cursor: null });
   const back = await read({ limit: 3, cursor, reverse: true });
   expect([back.entries.map(({ key }) => key), back.cursor]).toEqual([['k02', 'k01', 'k00'], undefined]);

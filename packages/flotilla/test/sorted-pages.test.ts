@@ -62,6 +62,9 @@ test('a filter sees the entries in their order', async () => {
   } as const;
   const first = await orders.page(list);
   expect([keysOf(first), keysOf(await orders.page({ ...list, cursor: first.cursor }))]).toEqual(['ba', 'cd']);
+  const endingAtHidden = await orders.page({ ...list, maxExamined: 2 });
+  expect(endingAtHidden.cursor).toBe((await orders.page({ orderBy: list.orderBy, limit: 1 })).cursor);
+  expect(keysOf(await orders.page({ ...list, maxExamined: 1, filter: ({ key }) => key === 'd' }))).toBe('d');
 });
 
 test('an entry that expires between the sort and its read does not end the list', async () => {

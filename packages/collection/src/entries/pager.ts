@@ -1,5 +1,7 @@
 // A page is the beginning of a scan, and its cursor is a place between two stored keys: of entries, or of the rows of an index. The cursor
 // leaves out the prefix of its collection or index. A place does not move when entries come and go, and serves both directions.
+//
+// Invariant: a cursor lies behind an entry of its page. It can be decoded, so it must not tell of an entry that `filter` has left out.
 import { compareKeys, successorOf } from '@flotilla/region';
 import type { BytePair } from '@flotilla/txn-client';
 import { checkedCount, invalid, shown } from '../call-options.ts';
@@ -15,9 +17,9 @@ export interface PageOptions<Value, Key = string> {
   readonly reverse?: boolean | undefined;
   /** The cursor of the page before. Without one, and with `null` or an empty string, the page is the first. */
   readonly cursor?: string | null | undefined;
-  /** Leaves out the entries for which it gives a falsy result. The call reads on until the page is full, or `maxExamined` is reached. */
+  /** Leaves out the entries for which it gives a falsy result. The call reads on until the page is full, or ends by `maxExamined`. */
   readonly filter?: ((entry: Entry<Value, Key>) => unknown) | undefined;
-  /** The most entries that `filter` is asked about; 10,000 unless given. A page that ends there has a cursor, and may be short or empty. */
+  /** Once `filter` was asked about so many entries, the page ends as soon as it has one, and so may be short; 10,000 unless given. */
   readonly maxExamined?: number | undefined;
 }
 
@@ -43,7 +45,7 @@ const maxPlaceBytes = 8 * 1024 + 1;
 export class Pager<Value, Key> {
   /** The limit of the scan. One entry beyond the page tells whether there is another page. */
   readonly scanLimit: number;
-  /** The most pairs that `read` takes. */
+  /** The most pairs that `read` takes, unless `filter` leaves out all of them. */
   readonly mostTaken: number;
   readonly limit: number;
   readonly #isReverse: boolean;
@@ -92,19 +94,19 @@ export class Pager<Value, Key> {
     const filter = this.#filter;
     const entries: Entry<Value, Key>[] = [];
     let examined = 0;
-    /** The last entry of a full page, or else the last that was examined. */
+    /** The last entry of the page. */
     let last: PlacedPair | undefined;
     const unfinished = () => ({ entries, cursor: this.#cursorBehind(last as PlacedPair) });
     for await (const pair of pairs) {
       const isFull = entries.length === this.limit;
-      if (filter === undefined ? isFull : examined === this.#maxExamined) return unfinished();
+      if (filter === undefined ? isFull : examined >= this.#maxExamined && entries.length > 0) return unfinished();
       examined += 1;
       const entry = entryOf(pair);
       const isWanted = filter === undefined || Boolean(await filter(entry));
-      if (isFull && isWanted) return unfinished();
-      if (isFull) continue;
+      if (!isWanted) continue;
+      if (isFull) return unfinished();
       last = pair;
-      if (isWanted) entries.push(entry);
+      entries.push(entry);
     }
     return { entries };
   }
