@@ -1,8 +1,8 @@
 // The calls by which a program or a command reaches the writer of a database's archive.
-import { type CallOptions, resolveRawClientConfig } from '@flotilla/client';
+import { type CallOptions, createRawClient, resolveRawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import { flotillapb, type kvrpcpb, type MethodDefinition } from '@flotilla/protocol';
-import { archiveRecordKey } from './archive-record.ts';
+import { archiveRecordKey, decodeRecord, hasWritten } from './archive-record.ts';
 import { type ArchiveSettings, keepTooShort } from './archive-settings.ts';
 import { BackupError, type BackupErrorCode } from './backup-error.ts';
 
@@ -88,6 +88,13 @@ export class ArchiveCalls implements Disposable {
     if (response.errorCode !== '') throw new BackupError(response.errorCode as BackupErrorCode, response.error);
     return response.status;
   }
+}
+
+/** The URL of the archive that a database has last written, if it has written one. That of a restored copy's original does not count. */
+export async function writtenArchiveOf(reach: ClusterReach, options: CallOptions): Promise<string | undefined> {
+  const client = createRawClient({ ...reach, config: { keyPrefix: '' } });
+  const record = decodeRecord(await client.get(archiveRecordKey, options).finally(() => client.close()));
+  return record?.clusterId === reach.schedulerClient.clusterId ? record?.archives.find(hasWritten)?.url : undefined;
 }
 
 /** The answer to a call of `flotillapb.Archives` that does `work`. */

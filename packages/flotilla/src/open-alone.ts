@@ -8,6 +8,7 @@ import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption } from './database-over.ts';
 import type { WaitLimits } from './node-wait.ts';
 import type { ObserveOptions } from './observe-options.ts';
+import { refuseUnsetArchive } from './unset-archive.ts';
 import type { LifetimeOption } from './version-lifetime.ts';
 
 /** Opens a cluster of one inside this process, in a directory or in memory. */
@@ -22,10 +23,11 @@ export async function openAlone(
   const local = await openLocalDatabase(directory, options.versionLifetimeMs, alone).catch(adviseSharing);
   await local.whenLeading();
   if (archive !== undefined) await local.startArchive(archive, true);
-  await local.beginServing();
   const { localStore, schedulerClient, sessions } = local;
   const runtime = createSystemRuntime({ logger: silentLogger, clientName: options.name });
   const reach = { runtime, schedulerClient, localStore };
+  await refuseUnsetArchive(options, reach, local.close);
+  await local.beginServing();
   const database = databaseOver(reach, {
     timeoutMs,
     maxWaitMs: options.maxWaitMs,

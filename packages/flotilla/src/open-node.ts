@@ -5,6 +5,7 @@ import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption, warnOfClose } from './database-over.ts';
 import { NodeWait, type WaitLimits } from './node-wait.ts';
 import type { ObserveOptions } from './observe-options.ts';
+import { refuseUnsetArchive } from './unset-archive.ts';
 import { applyLifetime, type LifetimeOption } from './version-lifetime.ts';
 
 /** The options with which `open` runs a storage node inside the program. All others need `listen`. */
@@ -57,6 +58,8 @@ export async function openNode(
   if (wait.signal.aborted) await node.close();
   wait.signal.throwIfAborted();
   const close = (limits?: CloseOptions): Promise<void> => node.close(limits);
+  // The directory of a node that joins is not the database, and a cluster writes its archive without the option.
+  if ((join ?? '').length === 0) await refuseUnsetArchive(options, node.clientParts, close);
   await applyLifetime(options, node.clientParts.schedulerClient, close);
   const closeDatabase = (await archive?.startInCluster(node.clientParts, options.signal, close)) ?? close;
   // A program need not have a logger, and its calls would fail without telling why.

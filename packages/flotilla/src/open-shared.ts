@@ -6,6 +6,7 @@ import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption } from './database-over.ts';
 import type { WaitLimits } from './node-wait.ts';
 import type { ObserveOptions } from './observe-options.ts';
+import { refuseUnsetArchive } from './unset-archive.ts';
 import { applyLifetime, type LifetimeOption } from './version-lifetime.ts';
 
 /** A process that has waited this long for a holder gets a warning. */
@@ -34,6 +35,7 @@ export async function openShared(
     timeoutMs,
     openTimeoutMs: hold ? timeoutMs : (options.timeoutMs ?? Number.POSITIVE_INFINITY),
   }).finally(() => warning?.cancel());
+  await refuseUnsetArchive(options, directory.reach, directory.close);
   await applyLifetime(options, directory.reach.schedulerClient, directory.close);
   await archive?.checkHolder(directory.reach);
   const close = archive?.completedBefore(directory.reach, directory.close) ?? directory.close;

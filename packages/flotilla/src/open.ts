@@ -33,7 +33,7 @@ export interface OpenOptions extends LifetimeOption, NameOption, NodeOptions, Ob
   /**
    * Backs the database up continuously, so that `restore` brings back any second within `keep`. A text or a URL stands for `{ url }`. A
    * database that has written the archive serves while the target is down, with a warning of the process. A new or restored one needs the
-   * target's answer.
+   * target's answer. `undefined` is refused once the database has written an archive.
    */
   readonly archive?: string | URL | ArchiveOptions | undefined;
   /** Gives up opening. It has no effect on a database that is open. */

@@ -346,3 +346,17 @@ test("a node that cannot write the cluster's archive stops with a failure, also 
   await expect.poll(() => vi.mocked(process.emitWarning).mock.lastCall?.[0], { timeout: 60_000 }).toMatch(/takeOver/);
   await expect(db.close()).rejects.toMatchObject({ code: 'archiveIncomplete', exitCode: 69 });
 });
+
+test.each([{}, { shared: true }, { listen: '127.0.0.1:0' }])(
+  'archive: undefined is refused once the directory has written an archive, with %o',
+  async (options) => {
+    const { archive, at } = await place();
+    const unset = { ...options, archive: undefined };
+    await addOrder(at('production'), unset);
+    await addOrder(at('production'), { ...options, archive });
+    await expect(open(at('production'), unset)).rejects.toThrow(`this database has the archive ${archive}`);
+    await restore(archive, at('copy'));
+    expect(await addOrder(at('production'), options)).toBe(3);
+    expect(await addOrder(at('copy'), unset)).toBe(3);
+  },
+);
