@@ -40,7 +40,7 @@ export const configSet: Command<ConfigWriteArguments & { readonly value: string 
 /** `config delete KEY`: deletes a value; its history stays. */
 export const configDelete: Command<ConfigWriteArguments> = (context, { key, ifVersion: version, author, comment }) =>
   withCoordinator(context, async (coordinator) => {
-    const options = { version, author, comment, signal: context.interrupt };
+    const options = { ...(version !== undefined && { version }), author, comment, signal: context.interrupt };
     const existed = await coordinator.configCenter().delete(key, options);
     return existed ? exitCode.ok : notFound(context);
   });
@@ -117,7 +117,7 @@ async function setOptions({ interrupt: signal }: CommandContext, center: ConfigC
     if (error.code === 'validation') return undefined;
     throw error;
   });
-  return { version, author, comment, metadata: present?.metadata, signal };
+  return { ...(version !== undefined && { version }), author, comment, metadata: present?.metadata, signal };
 }
 
 function changeLines(change: ConfigChange, asJson: boolean): string {

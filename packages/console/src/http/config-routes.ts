@@ -70,7 +70,7 @@ export function addConfigChanges(api: FastifyInstance, access: DataRouteOptions[
   });
   api.post('/api/config/rollback', async ({ body }): Promise<ConfigWritten> => {
     const { ifVersion, key, version: target } = rollback.parse(body);
-    const options = { author, metadata: await metadataOf(key), version: ifVersion };
+    const options = { author, metadata: await metadataOf(key), ...(ifVersion !== undefined && { version: ifVersion }) };
     return { version: String((await center().rollback(key, target, options).catch(explain)).version) };
   });
 }

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { Clock } from '@flotilla/runtime';
+import { type Clock, isSetToUndefined } from '@flotilla/runtime';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyRange, KeyValue } from '../backend/key-value.ts';
@@ -79,6 +79,13 @@ const checkOptionsOf = {
   watch: optionCheck<ConfigWatchOptions>('config.watch', watching, watchAdvice),
   watchPrefix: optionCheck<ConfigWatchOptions>('config.watchPrefix', watching, watchAdvice),
 };
+
+/** With `version: found?.version`, all concurrent writers of an absent key would succeed. */
+function checkedCondition<Options extends object>(options: Options): Options {
+  if (!isSetToUndefined(options, 'version')) return options;
+  const advice = 'write found?.version ?? 0n for a key that may be absent, or leave version out';
+  throw new ValidationError(`version: is undefined, and would let the write succeed whatever the key holds; ${advice}`);
+}
 
 /**
  * Values by key, with versions, history and streams of changes, over any backend.
@@ -178,7 +185,7 @@ export class ConfigCenter {
    *   stored value is encrypted and this one would not be.
    */
   async set(key: string, value: string, given: ConfigSetOptions = {}): Promise<ConfigValue> {
-    const options = checkOptionsOf.set(given);
+    const options = checkedCondition(checkOptionsOf.set(given));
     const { version, metadata } = options;
     const [written] = await this.#transact([{ type: 'set', key, value, version, metadata }], options);
     return written as ConfigValue;
@@ -190,7 +197,7 @@ export class ConfigCenter {
    * @throws {VersionConflictError} with code `conflict`.
    */
   async delete(key: string, given: ConfigWriteOptions = {}): Promise<boolean> {
-    const options = checkOptionsOf.delete(given);
+    const options = checkedCondition(checkOptionsOf.delete(given));
     const { written } = await this.#write([{ type: 'delete', key, version: options.version }], options);
     return written[0]?.existed ?? false;
   }
@@ -206,7 +213,7 @@ export class ConfigCenter {
     given: ConfigCallOptions & WriteNote = {},
   ): Promise<readonly ConfigValue[]> {
     const options = checkOptionsOf.transact(given);
-    for (const operation of operations) checkOptionsOf.operation(operation);
+    for (const operation of operations) checkedCondition(checkOptionsOf.operation(operation));
     return this.#transact(operations, options);
   }
 
@@ -260,7 +267,7 @@ export class ConfigCenter {
    * @throws {ValidationError} when the version is not kept, is a deletion, or its value fits the schema no more.
    */
   async rollback(key: string, toVersion: bigint, given: ConfigSetOptions = {}): Promise<ConfigValue> {
-    const options = checkOptionsOf.rollback(given);
+    const options = checkedCondition(checkOptionsOf.rollback(given));
     const next = this.#steps(options);
     const { value } = await this.#version(key, toVersion, next);
     if (value === undefined) {

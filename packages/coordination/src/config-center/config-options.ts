@@ -11,7 +11,7 @@ export interface ConfigCallOptions {
 
 /** The options of a write. */
 export interface ConfigWriteOptions extends ConfigCallOptions, WriteNote {
-  /** The version to replace; 0 for a key that must not be there yet. Unless given, the write is unconditional. */
+  /** The version to replace; 0 for a key that must not be there yet. Without it the write is unconditional, and `undefined` is refused. */
   readonly version?: bigint | undefined;
 }
 

@@ -83,6 +83,19 @@ function valueTests(centerOf: CenterOf, fixture: () => ConfigCenterFixture): voi
     expect(kvs[0]?.modRevision).toBe(again.version);
   });
 
+  test('version: undefined is refused, since it would switch the condition off', async () => {
+    const center = centerOf();
+    const [first, version] = [await center.set('a', '1'), (await center.get('b'))?.version];
+    for (const write of [
+      () => center.set('a', '2', { version }),
+      () => center.delete('a', { version }),
+      () => center.rollback('a', first.version, { version }),
+      () => center.transact([{ type: 'delete', key: 'a', version }]),
+    ])
+      await expect(write()).rejects.toThrow('version: is undefined');
+    expect((await center.get('a'))?.version).toBe(first.version);
+  });
+
   test('defect: set is an atomic compare-and-set', async () => {
     const center = centerOf();
     const { version } = await center.set('a', '1');
