@@ -177,8 +177,8 @@ test.each(['update', 'rewrite'] as const)('the function of %s writes only in out
   const [orders, items] = [db.collection<number>('orders'), db.collection<{ n: number }>('items')];
   await Promise.all([orders.put('a', 1), items.createIndex('n', { on: 'n' })]);
   let names = 0;
-  const run = (change: () => number | PromiseLike<number>) =>
-    call === 'update' ? orders.update('a', change as () => number) : orders.rewrite(`step ${names++}`, change);
+  const run = (change: () => number | Promise<number>) =>
+    call === 'update' ? orders.update('a', change) : orders.rewrite(`step ${names++}`, change);
   const refused = {
     code: 'invalidArgument',
     message: expect.stringMatching(`inside the function of ${call}.*outside`),

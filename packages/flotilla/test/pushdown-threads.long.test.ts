@@ -106,7 +106,7 @@ test('threads leave out what has expired or was deleted, and wait for no open tr
   await table.put(keyOf(23_001), rowOf(23_001), { ttlMs: 3_600_000 });
   await db.transaction(async (tx) => {
     await tx.in(table).getForUpdate(keyOf(22_000));
-    expect(await table.count()).toBe(rows - 1_000);
+    expect(await tx.outside(() => table.count())).toBe(rows - 1_000);
   });
   const now = Date.now;
   const later = vi.spyOn(Date, 'now').mockImplementation(() => now() + 7_200_000);

@@ -26,7 +26,7 @@ test('the holder of a lock goes on beside 10,000 calls that wait for the lock', 
     await tx.in(rows).getForUpdate('locked');
     increments = tx.outside(() => times(10_000, () => rows.increment('locked', 1, patient)));
     await tx.outside(() => rows.put('free', 2));
-    expect(await rows.get('free')).toBe(2);
+    expect(await tx.outside(() => rows.get('free'))).toBe(2);
     tx.in(rows).put('locked', 5);
   }, patient);
   await Promise.all(increments);

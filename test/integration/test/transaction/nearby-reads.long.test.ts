@@ -71,6 +71,27 @@ async function start(options: TestClusterOptions = {}) {
   return { cluster, connect, writer, leader, follower, nearTo };
 }
 
+test('a transaction checks its outer reads of another region, and takes none of them from a replica', async () => {
+  const { cluster, connect, follower, nearTo, writer } = await start();
+  await cluster.orders.split(clusterKeyOf(keyOf('notes', 'm')));
+  const { answers, db, notes, warmUp } = connect('near', nearTo(follower));
+  await warmUp();
+  for (const read of [
+    () => notes.get('a', recent),
+    async () => (await notes.aggregate({ end: 'b', sum: '' }, recent)).sum,
+  ]) {
+    const copy = db.transaction(async (tx) => {
+      const value = (await read()) as number;
+      if (tx.attempt === 1) await tx.outside(() => writer.notes.increment('a'));
+      tx.in(notes).put('z', value);
+      return tx.attempt;
+    });
+    expect(await cluster.run(copy)).toBe(2);
+    const [a, z] = await cluster.run(notes.getMany(['a', 'z']));
+    expect([z, answers]).toEqual([a, []]);
+  }
+});
+
 test('equally near replicas share the reads of a hot key, and a nearer one gets them all', async () => {
   const { cluster, connect, follower, nearTo } = await start();
   const link = { drop: 0, duplicate: 0, minDelayMs: 1, maxDelayMs: 1 };
