@@ -5,7 +5,7 @@ import type { BatchWrite, Condition } from './entries/batch-write.ts';
 import type { Entry } from './entries/entry.ts';
 import type { deleteEntry, Updated } from './entries/entry-change.ts';
 import type { IncrementOptions } from './entries/increment-bounds.ts';
-import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
+import type { AllEntries, Bound, EntryRange, FirstPartRange, KeyRange } from './entries/key-range.ts';
 import type { AddOptions } from './entries/new-key.ts';
 import type { Page, PageOptions } from './entries/pager.ts';
 import type { IfHolds, UnlessTuple } from './entries/possible-calls.ts';
@@ -14,7 +14,7 @@ import type { DeclaredBy, EnsureCall, IfNamed, IndexDeclarations } from './index
 import type { IndexCalls } from './indexes/index-calls.ts';
 import type { PatchCall } from './patches/patch-calls.ts';
 import type { RewriteOptions, RewriteResult } from './rewrite.ts';
-import type { ListedPage, ListingOptions } from './rows/listing-calls.ts';
+import type { FilterOrCount, ListedPage, ListingOptions } from './rows/listing-calls.ts';
 import type { AggregateCall, WhereOption } from './rows/where-calls.ts';
 import type { TupleKey } from './values/tuple-key.ts';
 import type { ValueCodec } from './values/value-codec.ts';
@@ -76,7 +76,7 @@ export interface CollectionBase<Value = unknown, Key = string, Input = Value> {
   keys(range?: Reading<EntryRange<Key>>, options?: Reading): AsyncGenerator<Key>;
   count(range?: Reading<KeyRange<Key>>, options?: Reading): Promise<number>;
   /** Deletes a range piece by piece, and resolves with the number of keys. After a failure another call removes the rest. */
-  clear(...args: [] | [range: Options<KeyRange<Key>>, options?: Options | undefined]): Promise<number>;
+  clear(...args: [] | [range: Options<KeyRange<Key> & AllEntries>, options?: Options | undefined]): Promise<number>;
   /** The changes of a range or a key, in the order of their versions, each exactly once. */
   watch(
     range?: (KeyRange<Key> | { readonly key: Key }) & WatchOptions,
@@ -99,11 +99,19 @@ export interface PartialTupleCalls<Value, Key> {
   scan(range?: Reading<EntryRange<Bound<Key>>>, options?: Reading): AsyncGenerator<Entry<Value, Key>>;
   keys(range?: Reading<EntryRange<Bound<Key>>>, options?: Reading): AsyncGenerator<Key>;
   count(range?: Reading<KeyRange<Bound<Key>>>, options?: Reading): Promise<number>;
-  clear(...args: [] | [range: Options<KeyRange<Bound<Key>>>, options?: Options | undefined]): Promise<number>;
+  clear(
+    ...args: [] | [range: Options<KeyRange<Bound<Key>> & AllEntries>, options?: Options | undefined]
+  ): Promise<number>;
   watch(
     range?: (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions,
     options?: WatchOptions,
   ): AsyncIterableIterator<Change<Value, Key>>;
+}
+
+/** The compiler calls a union of collections only by an overload that all of them share, so these name no more of the keys than the first part. */
+export interface FirstPartCalls<Key> {
+  count(range?: Reading<FirstPartRange<Key>>, options?: Reading): Promise<number>;
+  clear(...args: [] | [range: Options<FirstPartRange<Key>>, options?: Options | undefined]): Promise<number>;
 }
 
 type WatchedRange<Key> = (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions;
@@ -159,7 +167,9 @@ export interface WhereCalls<Value, Key> {
     options?: Reading,
   ): AsyncGenerator<Key>;
   page<Same = Value, Total extends boolean = boolean>(
-    range?: Reading<KeyRange<Bound<Key>> & PageOptions<Value, Key> & WhereOption<Same> & ListingOptions<Same, Total>>,
+    range?: Reading<
+      KeyRange<Bound<Key>> & PageOptions<Value, Key> & WhereOption<Same> & ListingOptions<Same, Total> & FilterOrCount
+    >,
     options?: Reading,
   ): Promise<ListedPage<Value, Key, Total>>;
   count<Same = Value>(range?: Reading<KeyRange<Bound<Key>> & WhereOption<Same>>, options?: Reading): Promise<number>;
@@ -174,7 +184,8 @@ export interface WhereCalls<Value, Key> {
  */
 export type Collection<Value = unknown, Key = string, Input = Value> =
   // The order of the parts matters: `tx.in` infers the type of the keys from the last `scan`.
-  WhereCalls<Value, Key> &
+  FirstPartCalls<Key> &
+    WhereCalls<Value, Key> &
     PatchCall<Value, Key> &
     EnsureCall &
     AggregateCall<Value, Key, KeyRange<Bound<Key>>, ReadOptions> &

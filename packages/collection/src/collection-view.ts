@@ -29,7 +29,7 @@ import type { Patch } from './patches/patch-calls.ts';
 import type { PendingUpdates } from './pending-updates.ts';
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
 import { isListing, keySource, Listing, listingOptions } from './rows/listing.ts';
-import type { ListedPage, ListingOptions } from './rows/listing-calls.ts';
+import type { FilterOrCount, ListedPage, ListingOptions } from './rows/listing-calls.ts';
 import { selectedRuns } from './rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from './rows/where.ts';
 import type { Aggregated, FieldPaths, Groupings, SumPaths, TotalsOptions, WhereOption } from './rows/where-calls.ts';
@@ -98,7 +98,11 @@ export class CollectionView<Value, Key = string> {
 
   /** Some entries of a range, with the cursor that leads to the next ones. */
   page<Same = Value, Total extends boolean = boolean>(
-    range?: KeyRange<Bound<Key>> & PageOptions<Value, Key> & WhereOption<Same> & ListingOptions<Same, Total>,
+    range?: KeyRange<Bound<Key>> &
+      PageOptions<Value, Key> &
+      WhereOption<Same> &
+      ListingOptions<Same, Total> &
+      FilterOrCount,
   ): Promise<ListedPage<Value, Key, Total>>;
   page(range?: KeyRange<Bound<Key>> & PageOptions<Value, Key>): Promise<Page<Value, Key>>;
   async page(

@@ -52,6 +52,8 @@ test('clear refuses a range or a condition that is missing or empty', async () =
   const nested = [{ tags: has(startsWith('')) }, anyOf({ day: 7 }, { owner: not(lt('')) }), allOf()];
   const ranges = [
     ...[undefined, null, {}, { prefx: undefined }, { equals: 'acme', lt: undefined }],
+    ...[{ signal: undefined }, { signal: new AbortController().signal }, { timeoutMs: 60_000 }],
+    ...[{ all: false }, { all: undefined }, { all: true, equals: 'acme' }],
     ...['prefix', 'start', 'after', 'end', 'gt', 'gte', 'lt', 'lte'].flatMap((name) =>
       [undefined, '', []].map((bound) => ({ [name]: bound })),
     ),
@@ -68,7 +70,12 @@ test('clear refuses a range or a condition that is missing or empty', async () =
   await expect(notes.clear(undefined)).rejects.toThrow('write clear() for all entries');
   expect(await counts()).toEqual([4, 4]);
   expect(await notes.clear({ prefix: 'acme/', signal: undefined })).toBe(2);
-  expect([await notes.clear(), await visits.clear({ timeoutMs: 60_000 })]).toEqual([2, 4]);
+  expect([await notes.clear(), await visits.clear({ all: true, timeoutMs: 60_000 })]).toEqual([2, 4]);
+});
+
+test('an index is cleared as a whole only on request', async () => {
+  const { index } = await tenants();
+  expect(await index.clear({ all: true, timeoutMs: 60_000 })).toBe(4);
 });
 
 test('clear deletes nothing by a limit of another kind', async () => {

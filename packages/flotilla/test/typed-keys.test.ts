@@ -152,3 +152,15 @@ test('a job is due at Unix milliseconds, and seconds are refused', async () => {
   expect(await jobs.get('late')).toMatchObject({ state: 'delayed', dueAt: new Date(at) });
   await expect(jobs.add('early', { at: at / 1_000 })).rejects.toThrow('not seconds');
 });
+
+test('a list of collections can be counted and cleared by the first part of their keys', async () => {
+  const tickets = db.collection<{ subject: string }, [string, number]>('tickets', { keys: 'tuple' });
+  const agents = db.collection<{ name: string }, [string, string]>('agents', { keys: 'tuple' });
+  await Promise.all([tickets.put(['acme', 1], { subject: 'refund' }), agents.put(['acme', 'ada'], { name: 'Ada' })]);
+  for (const collection of [tickets, agents]) {
+    // @ts-expect-error The first part is a string.
+    expect(await collection.count({ equals: 7 })).toBe(0);
+    expect([await collection.count({ equals: 'acme' }), await collection.clear({ equals: 'acme' })]).toEqual([1, 1]);
+    expect([await collection.count(), await collection.clear()]).toEqual([0, 0]);
+  }
+});

@@ -309,3 +309,26 @@ test('paths and values are checked by the compiler, and collections still fit th
   ];
   expectTypeOf(check).toBeFunction();
 });
+
+test('the compiler refuses a spread of an operator, has without an array, and filter beside a count', async () => {
+  type Ticket = { subject: string; status: string; tags?: string[]; notes: { words: number }[] };
+  const tickets = db.collection<Ticket>('slips');
+  await tickets.put('a', { subject: 'a refund', status: 'open', tags: ['new'], notes: [{ words: 3 }] });
+  const either = anyOf({ status: 'open' }, { status: 'new' });
+  const filter = () => true;
+  // @ts-expect-error allOf joins conditions.
+  await expect(tickets.count({ where: { ...either, subject: 'a refund' } })).rejects.toThrow('operands');
+  // @ts-expect-error A string has no elements.
+  expect(await tickets.count({ where: { subject: has('refund') } })).toBe(0);
+  // @ts-expect-error The nodes count, and do not see a filter.
+  await expect(tickets.page({ filter, total: true })).rejects.toThrow('cannot be combined');
+  // @ts-expect-error Nor can they skip by one.
+  await expect(tickets.page({ filter, offset: 20 })).rejects.toThrow('cannot be combined');
+
+  const where = allOf(either, { tags: has('new'), 'notes.words': has(3) });
+  expect((await tickets.page({ where, filter, orderBy: { status: 'asc' } })).entries).toHaveLength(1);
+  const variants = db.collection<Ticket | { status: 'merged'; into: string }>('slips');
+  expect((await variants.page({ where: { tags: has('new') }, orderBy: { into: 'asc' } })).entries).toHaveLength(1);
+  const byName: Record<string, string> = { status: 'open' };
+  expect(await db.collection('slips').count({ where: byName })).toBe(1);
+});

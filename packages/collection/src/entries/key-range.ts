@@ -79,6 +79,18 @@ type PartBounds<Key> = (Key extends readonly []
 /** The keys that lie within all given bounds. A key of text or bytes is one part for `equals`, and takes no comparisons. */
 export type KeyRange<Key = string> = RangeBounds<Key> & PartBounds<Key>;
 
+/** What `clear` takes in the place of bounds, to delete all entries with a `signal` or a `timeoutMs`. */
+export interface AllEntries {
+  readonly all?: true;
+}
+
+/** The ranges of all keys whose first part has one type. A list of such collections can be given one of them, whatever their other parts are. */
+export type FirstPartRange<Key> = (Key extends readonly [infer First, ...unknown[]]
+  ? { readonly range: { readonly equals: KindOf<First> } }
+  : Key extends string
+    ? { readonly range: { readonly equals: string } }
+    : { readonly range: never })['range'];
+
 /** How a scan walks its range. */
 interface ScanOrder {
   readonly limit?: number | undefined;

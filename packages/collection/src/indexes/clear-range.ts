@@ -4,11 +4,10 @@ import { boundOptions } from '../entries/collection-shape.ts';
 import { equalParts } from '../entries/part-bounds.ts';
 import { whereOption } from '../rows/where.ts';
 
-const clearOptions = { ...callOptions, ...boundOptions, ...whereOption };
+const clearOptions = { ...callOptions, ...boundOptions, ...whereOption, all: true };
 
 /**
- * Checks the argument of a `clear` that has one. `{ signal }` and `{ timeoutMs }` stand for all entries, as no argument does. `noun` is what errors
- * call a part.
+ * Checks the argument of a `clear` that has one. It needs a bound, a condition, or `all: true`. `noun` is what errors call a part.
  *
  * @throws {TransactionError} with code `invalidArgument`.
  */
@@ -16,8 +15,10 @@ export function checkClearRange(range: unknown, noun: 'field' | 'part'): void {
   if (range === undefined) refuseEmpty('the range undefined');
   checkRange('clear', range, clearOptions);
   equalParts(range as object, noun);
-  const given = Object.entries(range as object);
-  if (given.length === 0) refuseEmpty('an empty range');
+  const given = Object.entries(range as object).filter(([name]) => !Object.hasOwn(callOptions, name));
+  if (given.length === 0) refuseEmpty('a range without a bound');
+  if (given.some(([name, value]) => name === 'all' && (value !== true || given.length > 1)))
+    throw invalid('clear: all must be true, and cannot be combined with a bound or with where');
   for (const [name, bound] of given) {
     // `equals` cannot widen a range, since it stands for whole parts.
     if (name !== 'equals' && Object.hasOwn(boundOptions, name) && isEmptyBound(bound))
@@ -34,6 +35,6 @@ export function isEmptyBound(bound: unknown): boolean {
 /** Refuses a `clear` that has got `what`. */
 export function refuseEmpty(what: string): never {
   throw invalid(
-    `clear: got ${what}, which may delete more than was meant; leave an open bound out, and write clear() for all entries`,
+    `clear: got ${what}, which may delete more than was meant; leave an open bound out, and write clear() for all entries, or clear({ all: true, signal, timeoutMs })`,
   );
 }

@@ -2,9 +2,9 @@
 import type { OrderedTemporal } from '@flotilla/txn-format';
 import type { CollectionCallOptions, ReadOptions } from '../call-options.ts';
 import type { Entry } from '../entries/entry.ts';
-import type { Comparisons } from '../entries/key-range.ts';
+import type { AllEntries, Comparisons } from '../entries/key-range.ts';
 import type { Page, PageOptions } from '../entries/pager.ts';
-import type { ListedPage, ListingOptions } from '../rows/listing-calls.ts';
+import type { FilterOrCount, ListedPage, ListingOptions } from '../rows/listing-calls.ts';
 import type { Widened } from '../rows/operators.ts';
 import type { AggregateCall, IndexedPart, WhereOption } from '../rows/where-calls.ts';
 import type { IndexInfo, IndexOptions, IndexPart, IndexProgress, NoClear } from './index-calls.ts';
@@ -149,6 +149,7 @@ export interface DeclaredLookups<Value, Key, Fields extends Parts, Options>
       PageOptions<Value, Key> &
       WhereOption<Same> &
       ListingOptions<Same, Total> &
+      FilterOrCount &
       Options,
     options?: Options,
   ): Promise<ListedPage<Value, Key, Total>>;
@@ -163,7 +164,7 @@ export interface DeclaredIndex<Value, Key, Fields extends Parts>
     ...args:
       | []
       | [
-          range: DeclaredRange<Fields, Key> & WhereOption<Same> & CollectionCallOptions,
+          range: DeclaredRange<Fields, Key> & WhereOption<Same> & AllEntries & CollectionCallOptions,
           options?: CollectionCallOptions | undefined,
         ]
   ): Promise<number>;

@@ -1,8 +1,8 @@
 import type { CollectionCallOptions, ReadOptions } from '../call-options.ts';
 import type { Entry } from '../entries/entry.ts';
-import type { Comparisons } from '../entries/key-range.ts';
+import type { AllEntries, Comparisons } from '../entries/key-range.ts';
 import type { Page, PageOptions } from '../entries/pager.ts';
-import type { ListedPage, ListingOptions } from '../rows/listing-calls.ts';
+import type { FilterOrCount, ListedPage, ListingOptions } from '../rows/listing-calls.ts';
 import type { AggregateCall, WhereOption } from '../rows/where-calls.ts';
 import type { ElementPath, IndexPart, IndexPath, IndexWhere } from './index-paths.ts';
 
@@ -146,7 +146,12 @@ export interface IndexQueries<Value, Key, Options> extends AggregateCall<Value, 
     options?: Options,
   ): AsyncGenerator<Key>;
   page<Same = Value, Total extends boolean = boolean>(
-    range?: IndexRange<Key> & PageOptions<Value, Key> & WhereOption<Same> & ListingOptions<Same, Total> & Options,
+    range?: IndexRange<Key> &
+      PageOptions<Value, Key> &
+      WhereOption<Same> &
+      ListingOptions<Same, Total> &
+      FilterOrCount &
+      Options,
     options?: Options,
   ): Promise<ListedPage<Value, Key, Total>>;
 }
@@ -168,7 +173,10 @@ export interface IndexClear<Key> {
   clear(
     ...args:
       | []
-      | [range: IndexValue | (IndexRange<Key> & CollectionCallOptions), options?: CollectionCallOptions | undefined]
+      | [
+          range: IndexValue | (IndexRange<Key> & AllEntries & CollectionCallOptions),
+          options?: CollectionCallOptions | undefined,
+        ]
   ): Promise<number>;
 }
 

@@ -29,13 +29,19 @@ export type Widened<Part> = Part extends string
           : Part;
 
 type PathsIn<Test> =
-  Test extends Operator<unknown, infer Paths> ? Paths : Test extends Comparable | null | undefined ? never : keyof Test;
+  Test extends Operator<unknown, infer Paths>
+    ? Paths
+    : Test extends Comparable | null | undefined
+      ? never
+      : Exclude<keyof Test, typeof brand>;
 
 /** A part of a condition. `Test` and `Paths` let the compiler check it against the type of the values. */
 export class Operator<Test = unknown, Paths = never> {
   // Both are enumerable, so that a spread or a copy through JSON is refused. An empty object would select everything.
   readonly operator: OperatorName;
   readonly operands: readonly unknown[];
+  /** For the compiler, which keeps this in the type of a spread and so can refuse that. */
+  declare readonly [brand]: true;
   declare protected readonly types: readonly [Test, Paths];
 
   constructor(operator: OperatorName, operands: readonly unknown[]) {
@@ -46,7 +52,7 @@ export class Operator<Test = unknown, Paths = never> {
 }
 
 /** Marks an operator for every copy of the library that a program has loaded, as a framework's bundles may. */
-const brand = Symbol.for('flotilla.Operator');
+export const brand = Symbol.for('flotilla.Operator');
 
 /** Whether one of the functions below has made the value, in any copy of the library. */
 export function isOperator(value: unknown): value is Operator<unknown, unknown> {

@@ -1,7 +1,7 @@
 // The types of `where` and `aggregate`, by which a path that the values lack, or a value of another type, does not compile.
 import type { TemporalDuration } from '@flotilla/runtime';
 import type { Comparable, OrderedTemporal, TuplePart } from '@flotilla/txn-format';
-import type { Compared, OfElements, Operator, Widened } from './operators.ts';
+import type { brand, Compared, OfElements, Operator, Widened } from './operators.ts';
 import type { Spelled, Steps } from './path.ts';
 
 type Leaf = Comparable | ReadonlyMap<unknown, unknown> | RegExp | TemporalDuration;
@@ -87,9 +87,21 @@ type ElementTest<Element> =
   | ([PathsOf<Element>] extends [never] ? never : FieldTests<Element>)
   | Operator<ElementTest<Element>, PathsOf<Element>>;
 
-type FieldTest<Element> = Alike<PartOf<Element>> | null | Operator<Operand<PartOf<Element>, Has<Element>>>;
+/** `has` needs an array, at the end of its path or on the way. */
+type HasAt<Value, Path, Field = FieldAt<Value, Path>> = unknown extends Field
+  ? Has<ElementAt<Value, Path>>
+  : [Field] extends [never]
+    ? Has<ElementAt<Value, Path>>
+    : Field extends List<unknown>
+      ? Has<ElementAt<Value, Path>>
+      : never;
 
-type FieldTests<Value> = { readonly [Path in PathsOf<Value> & string]?: FieldTest<ElementAt<Value, Path>> };
+type FieldTest<Element, More> = Alike<PartOf<Element>> | null | Operator<Operand<PartOf<Element>, More>>;
+
+/** A spread of an operator is no object of paths. */
+type FieldTests<Value> = {
+  readonly [Path in PathsOf<Value> & string]?: FieldTest<ElementAt<Value, Path>, HasAt<Value, Path>>;
+} & { readonly [brand]?: never };
 
 type WholeTest<Value> =
   | FieldTests<Value>
@@ -109,7 +121,8 @@ export type Where<Value = unknown> =
  */
 export interface WhereOption<Value> {
   /** Only the entries that meet this condition, which the nodes check. `{}` takes all, and `undefined` is refused. */
-  readonly where?: Where<NoInfer<Value>>;
+  // `NoInfer` around `Value` would keep a union from being taken apart, and leave only the paths that all its members have.
+  readonly where?: NoInfer<Where<Value>>;
 }
 
 /** The paths at which the values can have one of these types. The empty path is the value itself. */

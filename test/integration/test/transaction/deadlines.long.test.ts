@@ -11,7 +11,7 @@ const writes: Calls = {
   increment: (db, limit) => db.collection('ships').increment('Fram', 1, limit),
   update: (db, limit) => db.collection('ships').update('Fram', () => 1, limit),
   batch: (db, limit) => db.collection('ships').batch([{ type: 'put', key: 'Fram', value: 1 }], limit),
-  clear: (db, limit) => db.collection('ships').clear(limit),
+  clear: (db, limit) => db.collection('ships').clear({ all: true, ...limit }),
   transaction: (db, limit) => db.transaction(async (tx) => tx.in(db.collection('ships')).put('Fram', 1), limit),
   getForUpdate: (db, limit) => db.transaction((tx) => tx.in(db.collection('ships')).getForUpdate('Fram'), limit),
 };

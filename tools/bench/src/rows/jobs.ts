@@ -53,7 +53,7 @@ export function jobsOf(rows: number): Job[] {
     read('count by the index', rows, (db) => events(db).by('owner').count({}, patient)),
     change('build another index', (db) => events(db).createIndex('cents', { on: 'cents' })),
     change('drop that index', (db) => events(db).dropIndex('cents')),
-    { ...change('delete all', (db) => events(db).clear(patient)), answer: rows },
+    { ...change('delete all', (db) => events(db).clear({ all: true, ...patient })), answer: rows },
   ];
 }
 
