@@ -1,11 +1,15 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { createServer, type ServerHttp2Stream } from 'node:http2';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect as dial } from 'node:net';
+import { SimulatedWorld } from '@flotilla/runtime';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
 import type { CallFailure } from '../src/call-outcome.ts';
+import { GrpcClient } from '../src/grpc/grpc-client.ts';
 import { frameOf } from '../src/grpc/grpc-message.ts';
 import { grpcStatus } from '../src/grpc/grpc-status.ts';
+import { Keepalive } from '../src/grpc/keepalive.ts';
 import { type OpenGrpcOptions, openGrpc } from '../src/grpc/open-grpc.ts';
 import { echo, runtime, serveByOurs, servers } from './echo-service.ts';
 
@@ -48,6 +52,17 @@ describe.each(servers)('with the server of %s', (_name, serve) => {
     expect(await client.call(echo.single, 'headers', { headers })).toMatchObject({
       response: headers.tag,
     });
+  });
+
+  test('an answered call is not aborted', async () => {
+    const client = await connect((await serve()).address);
+    const errors: unknown[] = [];
+    const note = (error: unknown) => void errors.push(error);
+    subscribe('http2.client.stream.error', note);
+    onTestFinished(() => void unsubscribe('http2.client.stream.error', note));
+    await Promise.all(Array.from({ length: 50 }, () => client.call(echo.single, 'text')));
+    await client.ping();
+    expect(errors.length).toBe(0);
   });
 
   test('a later call does not pass a burst of small ones', async () => {
@@ -149,6 +164,56 @@ test('a call whose connection is lost may have taken effect', async () => {
   await until(() => seen.length > 0);
   server.destroy();
   expect(await lost).toMatchObject({ type: 'broken' });
+});
+
+test('a call that the client breaks off names that cause', async () => {
+  const seen: string[] = [];
+  const client = await connect((await serveByOurs(seen)).address);
+  const lost = client.call(echo.single, 'hang');
+  await until(() => seen.length > 0);
+  client.close();
+  expect(await lost).toMatchObject({
+    type: 'broken',
+    cause: { details: 'the connection was lost: the client was closed' },
+  });
+});
+
+test('a call outlasts the keepalive after a graceful GOAWAY', async () => {
+  const proxy = createServer();
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void proxy.close());
+  const socket = dial((proxy.address() as AddressInfo).port, '127.0.0.1');
+  await once(socket, 'connect');
+  const world = new SimulatedWorld(1);
+  const { timers } = world.createRuntime('client');
+  const keepalive = new Keepalive({ everyMs: 5_000, patienceMs: 3_000 });
+  const client = new GrpcClient(socket, { authority: 'proxy', keepalive, maxMessageBytes: 1_024, timers });
+  onTestFinished(() => client.close());
+  await client.ready;
+  const held = client.call(echo.single, '');
+  const [stream] = (await once(proxy, 'stream')) as [ServerHttp2Stream];
+  stream.resume().session?.goaway(0, stream.id);
+  await until(() => !client.isOpen);
+  await world.advance(60_000);
+  expect(socket.destroyed).toBe(false);
+  stream.respond({ ':status': 200 }, { waitForTrailers: true });
+  stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' })).end(frameOf(Buffer.from('late')));
+  expect(await held).toEqual({ type: 'answered', response: 'late' });
+});
+
+test('a request that is answered before it was sent whole is reset', async () => {
+  const proxy = createServer();
+  const reset = Promise.withResolvers<number>();
+  proxy.on('stream', (stream: ServerHttp2Stream) => {
+    // Node itself resets a stream whose request nobody has begun to read.
+    stream.once('data', () => stream.pause().respond({ ':status': 503 }, { endStream: true }));
+    stream.on('error', () => {}).on('close', () => reset.resolve(stream.rstCode));
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void proxy.close());
+  const client = await connect(`127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+  expect(await client.call(echo.single, 'x'.repeat(1 << 20))).toMatchObject({ type: 'refused' });
+  expect(await reset.promise).toBe(8);
 });
 
 // The server of `node:http2`, and so that of grpc-js, still counts a stream whose reset comes in one read with the next request.

@@ -82,7 +82,8 @@ export class GrpcClient {
     this.#connection = connection;
     this.ready = ready.promise;
     connection.whenClosed(() => ready.reject(this.#lostBy ?? hungUp()));
-    if (keepalive !== undefined) endWhenGone(connection, timers, keepalive.times, () => !connection.isIdle);
+    if (keepalive !== undefined)
+      endWhenGone(connection, timers, keepalive.times, () => !connection.isIdle && connection.canPing);
   }
 
   /** Whether the connection takes calls. */

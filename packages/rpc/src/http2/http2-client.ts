@@ -30,6 +30,8 @@ export interface RequestEvents {
 const streamWindow = 256 * 1024;
 /** Bytes that the server may have under way on the whole connection. */
 const connectionWindow = 16 * 1024 * 1024;
+/** The silence after which TCP probes a connection that the server is closing. */
+const drainingIdleMs = 5_000;
 const lastStreamId = 2 ** 31 - 1;
 
 /** A request and its answer. */
@@ -100,8 +102,9 @@ export class ClientStream {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#held = [];
-    if (this.#stream?.closed === false) this.#reset.abort(cancelled);
-    else this.#stream?.destroy();
+    // Node emits `end` before it marks a stream closed. One that both sides have ended needs no reset, for which Node would make an error.
+    if (this.#stream?.closed !== false) this.#stream?.destroy();
+    else if (!this.hasPeerEnded || !this.#stream.writableFinished) this.#reset.abort(cancelled);
     this.#forget(this);
     this.#events.onClose();
   }
@@ -130,7 +133,8 @@ export class ClientStream {
     // An error is followed by the close.
     stream.on('error', () => {});
     stream.on('end', () => {
-      if (stream.rstCode !== http2Error.none) return;
+      // Node also ends the streams of a session that was destroyed, without a code.
+      if (stream.rstCode !== http2Error.none || (session.destroyed && this.trailers === undefined)) return;
       this.hasPeerEnded = true;
       this.close();
     });
@@ -197,6 +201,11 @@ export class Http2Client {
     return this.#open.size === 0 && this.#waiting.size === 0;
   }
 
+  /** Whether a ping would be sent. `node:http2` sends none after a GOAWAY, although the requests under way are still answered. */
+  get canPing(): boolean {
+    return this.#canSend;
+  }
+
   /** Rises with everything that comes from the server. */
   get bytesRead(): number {
     return this.#socket.bytesRead;
@@ -251,6 +260,8 @@ export class Http2Client {
     const because = reason === '' ? 'the server is closing the connection' : reason;
     this.#isEnding = true;
     this.#goAwayCode = code;
+    // Without pings, only the probes of TCP can find that the server's host has gone.
+    this.#socket.setKeepAlive(true, drainingIdleMs);
     this.#options.onGoAway(code, reason);
     this.#refuseWaiting(because);
     for (const stream of this.#open) if ((stream.id as number) > lastId) stream.refuse(because);
