@@ -6,7 +6,8 @@ import { connect as connectInClear } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { SocketOwners } from '../../../packages/rpc/src/port/socket-owner.ts';
 import { askToRelay } from '../../../packages/security/src/relay-request.ts';
 import { asOtherUser, needOtherUser, statusesOf } from '../../../packages/test-harness/test/other-user.ts';
 import { until } from '../../../packages/test-harness/test/until.ts';
@@ -43,6 +44,28 @@ async function callGrpc(address: string, method: string): Promise<string> {
   session.close();
   return status;
 }
+
+test.skipIf(process.platform !== 'linux')(
+  'a user is looked up only at the first request that is no probe',
+  async () => {
+    const node = await start({});
+    const lookUps = vi.spyOn(SocketOwners.prototype, 'ownerOf');
+    onTestFinished(() => lookUps.mockRestore());
+    for (const address of [node.grpc, node.etcd, node.http]) {
+      const socket = connectInClear(Number(address.split(':')[1]), '127.0.0.1');
+      onTestFinished(() => void socket.destroy());
+      let answers = '';
+      socket.on('data', (bytes) => (answers += bytes));
+      const counts = [];
+      for (const path of ['/livez', '/readyz', '/metrics', '/status', '/status']) {
+        socket.write(`GET ${path} HTTP/1.1\r\nhost: ${address}\r\n\r\n`);
+        await until(() => answers.split('HTTP/1.1 ').length > counts.length + 1);
+        counts.push(lookUps.mock.calls.filter(([ends]) => ends.remotePort === socket.localPort).length);
+      }
+      expect([counts, answers.includes('403 Forbidden')]).toEqual([[0, 0, 0, 1, 1], false]);
+    }
+  },
+);
 
 const put = { method: 'POST', body: JSON.stringify({ key: 'YQ==', value: 'YQ==' }) };
 

@@ -125,7 +125,9 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
     servesPath: (path) => paths.some((start) => path.startsWith(start)),
     callsOf: (session, identity) => grpc.callsOf(session, { identity }),
     serveHttp1: (socket, identity) => http.accept(socket, { identity }),
-    serveOtherUser: (socket, protocol) => (protocol === 'http2' ? grpc : http).accept(socket, { isOtherUser: true }),
+    serveUnchecked: (socket, checkUser) => http.accept(socket, { checkUser }),
+    serveOtherUser: (socket, protocol, userRefusal) =>
+      (protocol === 'http2' ? grpc : http).accept(socket, { userRefusal }),
     async close() {
       closing.abort();
       keyRenewal.cancel();

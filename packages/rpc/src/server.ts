@@ -34,7 +34,7 @@ export { http2Error, http2Preface } from './http2/http2-frame.ts';
 export type { Http2Stream } from './http2/http2-stream.ts';
 export { carrierOf } from './http2/plain-requests.ts';
 export { openListeningPort } from './port/listening-port.ts';
-export { otherUserRefusal, screenUser } from './port/other-users.ts';
+export { type UserCheck, userCheckOf } from './port/other-users.ts';
 export { type PortProtocol, recognise } from './port/port-protocol.ts';
 export { refuseHttp2 } from './port/refuse-http2.ts';
 export { createRelayProtocol } from './port/relay-protocol.ts';

@@ -99,7 +99,8 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       if (front.neighbour === undefined) socket.destroy();
       else front.neighbour.serveHttp1(socket, identity);
     },
-    servedToOtherUsers: () => probesOf(front.neighbour),
+    servedToOtherUsers: (refusal) => probesOf(front.neighbour, refusal),
+    servesUnchecked: () => front.neighbour?.serveUnchecked,
     runtime,
   });
   let closing: Promise<'ended' | 'cutOff'> | undefined;
@@ -124,11 +125,11 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
 }
 
 /** The probes and metrics of a port are its neighbour's. */
-function probesOf(neighbour: PortNeighbour | undefined) {
+function probesOf(neighbour: PortNeighbour | undefined, refusal: string) {
   const serve = neighbour?.serveOtherUser?.bind(neighbour);
   if (serve === undefined) return undefined;
   return {
-    protocols: [{ name: 'HTTP/2', opening: http2Preface, serve: (socket: Socket) => serve(socket, 'http2') }],
-    serveOther: (socket: Socket) => serve(socket, 'http1'),
+    protocols: [{ name: 'HTTP/2', opening: http2Preface, serve: (socket: Socket) => serve(socket, 'http2', refusal) }],
+    serveOther: (socket: Socket) => serve(socket, 'http1', refusal),
   };
 }

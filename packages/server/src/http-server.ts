@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { types } from 'node:util';
 import { createHttp1Server, type ListenAddress, parseListenAddress } from '@flotilla/rpc';
-import { openListeningPort, otherUserRefusal } from '@flotilla/rpc/server';
+import { openListeningPort, type UserCheck } from '@flotilla/rpc/server';
 import type { Certificates, Runtime } from '@flotilla/runtime';
 import { AccessList, Audit, type Demand, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
@@ -81,7 +81,6 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       compilersFactory: allowsSchemas ? {} : { buildValidator: refuseSchemas, buildSerializer: refuseSchemas },
     },
   });
-  const refusals = new WeakMap<Socket, string>();
   const openPaths = certificates === undefined ? [...probePaths, '/metrics'] : probePaths;
   const audit = new Audit(runtime.logger);
   const visitors = new Visitors(options.access ?? new AccessList(), audit);
@@ -93,13 +92,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       reply.headers({ 'access-control-allow-origin': origin, vary: 'origin' });
     return refusal;
   };
-  app.addHook('onRequest', async (request, reply) => {
-    const refusal = refusals.get(request.raw.socket);
-    if (refusal === undefined || openPaths.includes(request.routeOptions.url ?? '')) return;
-    audit.note('refusal', 'nobody', { from: request.ip, reason: refusal });
-    // Only a new connection shows whether the certificates have been mended.
-    return reply.code(403).header('connection', 'close').type('text/plain; charset=utf-8').send(`${refusal}\n`);
-  });
+  const userChecks = guardRoutes(app, openPaths, audit);
   app.get('/livez', async (_request, reply) => reply.type('text/plain').send('ok\n'));
   app.get('/readyz', async (_request, reply) => {
     const { isReady, reasons } = readiness();
@@ -133,13 +126,13 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     socket.once('close', () => sockets.delete(socket));
     app.server.emit('connection', socket);
   };
-  const serveStranger = (socket: Socket, refusal: string): void => {
-    refusals.set(socket, refusal);
+  const serveUnchecked = (socket: Socket, checkUser: UserCheck): void => {
+    userChecks.set(socket, checkUser);
     serve(socket);
   };
   const port = await openListeningPort({
-    ...{ address: wanted, protocols: [], serveOther: serve, serveStranger, runtime },
-    servedToOtherUsers: () => ({ protocols: [], serveOther: (socket) => serveStranger(socket, otherUserRefusal) }),
+    ...{ address: wanted, protocols: [], serveOther: serve, servesUnchecked: () => serveUnchecked, runtime },
+    serveStranger: (socket, refusal) => serveUnchecked(socket, async () => refusal),
   });
   return {
     address: port.address,
@@ -150,6 +143,22 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       app.server.close();
     },
   };
+}
+
+/** Refuses all but `openPaths` on a connection whose check, in the returned map, gives a refusal. */
+function guardRoutes(app: FastifyInstance, openPaths: readonly string[], audit: Audit): WeakMap<Socket, UserCheck> {
+  const userChecks = new WeakMap<Socket, UserCheck>();
+  app.addHook('onRequest', async (request, reply) => {
+    if (openPaths.includes(request.routeOptions.url ?? '')) return;
+    const { socket } = request.raw;
+    const refusal = await userChecks.get(socket)?.();
+    if (refusal === undefined) return;
+    if (socket.destroyed) return reply.hijack();
+    audit.note('refusal', 'nobody', { from: request.ip, reason: refusal });
+    // Only a new connection shows whether the certificates have been mended.
+    return reply.code(403).header('connection', 'close').type('text/plain; charset=utf-8').send(`${refusal}\n`);
+  });
+  return userChecks;
 }
 
 function registerExpiry(registry: Registry, certificates: Certificates): void {

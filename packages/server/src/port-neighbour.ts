@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { GrpcSession, ServeCall } from '@flotilla/rpc/server';
+import type { GrpcSession, ServeCall, UserCheck } from '@flotilla/rpc/server';
 import type { Identity } from '@flotilla/security';
 
 /** etcd's server on a node's port, which takes what is not for the port's own services. */
@@ -14,7 +14,9 @@ export interface PortNeighbour {
    * Takes a connection of another user of the machine, on a port without certificates, and answers only probes and `/metrics` there.
    * Without this the port refuses such a connection.
    */
-  serveOtherUser?(socket: Socket, protocol: 'http1' | 'http2'): void;
+  serveOtherUser?(socket: Socket, protocol: 'http1' | 'http2', refusal: string): void;
+  /** Takes the place of `serveHttp1` on such a port, for all users. It awaits the check before it answers more than probes and `/metrics`. */
+  readonly serveUnchecked?: (socket: Socket, checkUser: UserCheck) => void;
   /** Ends what it serves; resolves once that is done. */
   close(): Promise<void>;
 }

@@ -3,7 +3,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from 'node:net';
 import { types } from 'node:util';
 import { createHttp1Server, descriptorBudget } from '@flotilla/rpc';
-import { otherUserRefusal, screenUser } from '@flotilla/rpc/server';
+import { type UserCheck, userCheckOf } from '@flotilla/rpc/server';
 import { type Runtime, realNextTick } from '@flotilla/runtime';
 import { SecureConnections } from '@flotilla/security';
 import type { DiscoveryNode } from '../node/discovery-node.ts';
@@ -51,6 +51,8 @@ export class DiscoveryServer {
   readonly #secure: SecureConnections | undefined;
   /** The reason for refusing each unauthenticated connection, which gets only the open paths. */
   readonly #refusals = new WeakMap<Socket, string>();
+  /** The connections whose user has not been checked yet, because they have asked only for open paths. */
+  readonly #unchecked = new WeakMap<Socket, UserCheck>();
   /** Probes have no certificate. Where nobody has one, the metrics are open too. */
   readonly #openPaths: readonly string[];
   readonly #http: Server;
@@ -78,7 +80,7 @@ export class DiscoveryServer {
           });
     this.#server = createServer({ noDelay: true }, (socket) => {
       if (!descriptorBudget().admit(socket, options.runtime.logger, options.runtime.clock)) return;
-      if (this.#secure === undefined) this.#screen(socket);
+      if (this.#secure === undefined) this.#acceptUnchecked(socket);
       else this.#secure.accept(socket);
     });
   }
@@ -110,12 +112,10 @@ export class DiscoveryServer {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #screen(socket: Socket): void {
-    screenUser(socket, this.#options.runtime, (isOtherUser) => {
-      if (!this.#server.listening) socket.destroy();
-      else if (isOtherUser) this.#serveStranger(socket, otherUserRefusal);
-      else this.#accept(socket);
-    });
+  #acceptUnchecked(socket: Socket): void {
+    const checkUser = userCheckOf(socket, this.#options.runtime);
+    if (checkUser !== undefined) this.#unchecked.set(socket, checkUser);
+    this.#accept(socket);
   }
 
   #accept(socket: Socket): void {
@@ -155,10 +155,24 @@ export class DiscoveryServer {
     });
   }
 
+  async #handleChecked(request: IncomingMessage, response: ServerResponse, checkUser: UserCheck): Promise<void> {
+    const { socket } = request;
+    const refusal = await checkUser();
+    if (refusal !== undefined) this.#refusals.set(socket, refusal);
+    this.#unchecked.delete(socket);
+    if (!socket.destroyed) this.#handle(request, response);
+  }
+
   #handle(request: IncomingMessage, response: ServerResponse): void {
     const { url = '', method = '' } = request;
+    const isOpen = (): boolean => this.#openPaths.includes(url.split('?', 1)[0] ?? '');
+    const checkUser = this.#unchecked.get(request.socket);
+    if (checkUser !== undefined && !isOpen()) {
+      void this.#handleChecked(request, response, checkUser);
+      return;
+    }
     const refusal = this.#refusals.get(request.socket);
-    if (refusal !== undefined && !this.#openPaths.includes(url.split('?', 1)[0] ?? '')) {
+    if (refusal !== undefined && !isOpen()) {
       // Only a new connection shows whether the certificates have been mended.
       response.writeHead(403, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' }).end(`${refusal}\n`);
       return;

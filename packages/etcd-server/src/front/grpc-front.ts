@@ -73,8 +73,11 @@ export class GrpcFront {
       const served = this.#methods.get(path);
       const encoding = stream.headers.get('grpc-encoding') ?? 'identity';
       const refusal = place?.refusal();
-      if (client.isOtherUser === true && path !== healthCheckPath)
-        stream.finish({ code: grpcCode.unauthenticated, message: refuseOtherUser(this.#runtime.logger, path) });
+      if (client.userRefusal !== undefined && path !== healthCheckPath)
+        stream.finish({
+          code: grpcCode.unauthenticated,
+          message: refuseOtherUser(this.#runtime.logger, path, client.userRefusal),
+        });
       else if (refusal !== undefined) session.turnAway(stream, refusal);
       else if (served === undefined) refuseUnknown(stream, path);
       else if (encoding !== 'identity') refuse(stream, unknownEncoding(encoding));

@@ -110,7 +110,10 @@ export class HttpFront {
     // The connection has closed, and its requests must not run as nobody's.
     if (client === undefined) return;
     if (page !== undefined) return this.#showPage(request, response, page, client.identity);
-    if (client.isOtherUser === true) return sendText(response, 403, `${refuseOtherUser(this.#runtime.logger, path)}\n`);
+    const userRefusal = client.userRefusal ?? (await client.checkUser?.());
+    if (request.socket.destroyed) return;
+    if (userRefusal !== undefined)
+      return sendText(response, 403, `${refuseOtherUser(this.#runtime.logger, path, userRefusal)}\n`);
     const served = this.#methods.get(methodPathOf(path) ?? '');
     // Two of etcd's parts answer here, each with its own words.
     const missing = path.startsWith('/v3') ? 'Not Found\n' : '404 page not found\n';

@@ -85,12 +85,13 @@ export class ClientPorts {
     };
     // A client's user does not matter where a certificate lets the client in, or where there are no data.
     const isForAllUsers = http1Front === 'metrics' || (scheme === 'https' && this.#tls?.verifiesClients === true);
-    const otherUsers = isForAllUsers ? undefined : servedTo({ isOtherUser: true });
     const port = await openListeningPort({
       address: parseListenAddress(address),
       runtime: isForAllUsers ? { ...this.#runtime, insecure: true } : this.#runtime,
       ...servedTo({}),
-      servedToOtherUsers: () => otherUsers,
+      servedToOtherUsers: (userRefusal) => servedTo({ userRefusal }),
+      servesUnchecked: () =>
+        scheme === 'https' ? undefined : (socket, checkUser) => handTo(http1Front, socket, { checkUser }),
     });
     this.#ports.push(port);
     return `${scheme}://${formatListenAddress(port.address)}`;

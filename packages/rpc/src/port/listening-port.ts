@@ -14,7 +14,7 @@ import { http2Preface } from '../http2/http2-frame.ts';
 import { firstRequestMs } from '../limits.ts';
 import { descriptorBudget, endsOf } from './descriptor-budget.ts';
 import { formatListenAddress, type ListenAddress } from './listen-address.ts';
-import { otherUserRefusal, screenUser } from './other-users.ts';
+import { type UserCheck, userCheckOf } from './other-users.ts';
 import { type PortProtocol, recognise } from './port-protocol.ts';
 import { refuseHttp2 } from './refuse-http2.ts';
 import { relayedOpening } from './relay-protocol.ts';
@@ -43,7 +43,12 @@ export interface ListeningPortOptions extends Served {
    * What takes the connections of the machine's other users, on a port without certificates. It has to refuse everything but probes and
    * metrics. By default they are sent the reason and closed.
    */
-  readonly servedToOtherUsers?: (() => Served | undefined) | undefined;
+  readonly servedToOtherUsers?: ((refusal: string) => Served | undefined) | undefined;
+  /**
+   * What takes the place of `serveOther` on such a port, for all users. It has to await the check before it answers anything but probes and
+   * metrics, which so cost no look-up. By default the port checks each connection first.
+   */
+  readonly servesUnchecked?: (() => ((socket: Socket, checkUser: UserCheck) => void) | undefined) | undefined;
 }
 
 /** A port that listens. */
@@ -140,18 +145,37 @@ class Reception {
   }
 
   accept(socket: Socket): void {
-    const { runtime, servedToOtherUsers } = this.#options;
+    const { runtime } = this.#options;
     if (!descriptorBudget().admit(socket, runtime.logger, runtime.clock)) return;
-    if (this.#secure !== undefined) {
-      this.#receive(socket, this.#outside);
-      return;
-    }
-    const leave = (): boolean => this.#undecided.delete(socket);
-    this.#undecided.add(socket.once('close', leave));
-    screenUser(socket, runtime, (isOtherUser) => {
-      socket.off('close', leave);
-      this.#receive(socket, isOtherUser ? (servedToOtherUsers?.() ?? this.#refusing(otherUserRefusal)) : this.#outside);
+    const checkUser = this.#secure === undefined ? userCheckOf(socket, runtime) : undefined;
+    if (checkUser === undefined) this.#receive(socket, this.#outside);
+    else this.#screen(socket, checkUser);
+  }
+
+  /** Waits for a connection's first bytes, which tell whether its user has to be checked at once. */
+  #screen(socket: Socket, checkUser: UserCheck): void {
+    const options = this.#options;
+    const serve = (): void => void this.#receiveChecked(socket, checkUser);
+    this.#greet(socket, {
+      get protocols() {
+        return [...options.protocols, { name: 'relayed', opening: relayedOpening }].map(({ name, opening }) => ({
+          name,
+          opening,
+          serve,
+        }));
+      },
+      serveOther: () => (options.servesUnchecked?.() ?? serve)(socket, checkUser),
     });
+  }
+
+  async #receiveChecked(socket: Socket, checkUser: UserCheck): Promise<void> {
+    this.#undecided.add(socket.on('error', ignore));
+    const refusal = await checkUser();
+    this.#undecided.delete(socket);
+    if (socket.destroyed) return;
+    socket.off('error', ignore);
+    if (refusal === undefined) this.#receive(socket, this.#outside);
+    else this.#receive(socket, this.#options.servedToOtherUsers?.(refusal) ?? this.#refusing(refusal));
   }
 
   /** Greets a connection that may come from a relay. */

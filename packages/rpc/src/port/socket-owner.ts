@@ -3,8 +3,8 @@
 //   sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
 //    7: 0100007F:D962 0100007F:1CF2 01 00000000:00000000 00:00000000 00000000  1000        0 14706 …
 //
-// The kernel walks all its sockets for a table, which takes milliseconds. So the tables are read off the main thread, one reading at a
-// time, and a reading serves all connections that were accepted before it began.
+// The kernel walks all its sockets for a table, also those that were closed in the last minute. So the tables are read off the main thread,
+// one reading at a time, and a reading serves all connections that were accepted before it began.
 import { open } from 'node:fs/promises';
 import { type Socket, SocketAddress } from 'node:net';
 import { endianness } from 'node:os';
@@ -33,11 +33,13 @@ interface Question extends PromiseWithResolvers<SocketOwner> {
 
 /** A table is no snapshot: a row can be passed over when its neighbour is removed meanwhile. */
 const mostReadings = 3;
-/** A read gives the whole rows that fit a page of memory, and no page is larger than this. */
-const readBytes = 64 * 1024;
-/** Reads are made together, since a busy thread would otherwise need a turn for each 27 rows. */
-const mostReadsAtOnce = 32;
-const row = /^ *\d+: (\w+):(\w+) (\w+):(\w+) \S+ \S+ \S+ \S+ +(\d+) +\S+ (\d+) /gm;
+/**
+ * A `read` gives at most the whole rows that fit a page of memory, and a `readv` goes on to its next buffer only after a full one. With
+ * buffers below a page, one task of the thread pool therefore reads as many rows as all buffers hold: about 1,500.
+ */
+const bufferBytes = 3_584;
+const buffersPerRead = 64;
+const anyRow = /^ *\d+: /m;
 
 /** Finds the users at the other ends of connections. */
 export class SocketOwners {
@@ -87,11 +89,13 @@ export class SocketOwners {
   /** Answers and removes the questions whose rows are found. Returns whether the tables had any row. */
   async #answer(questions: Set<Question>): Promise<boolean> {
     const byPorts = Map.groupBy(questions, ({ ports }) => ports);
+    const ports = [...new Set(Array.from(questions, (question) => question.ports.slice(0, 4)))].join('|');
+    const row = new RegExp(String.raw`: (\w+):(${ports}) (\w+):(\w+) \S+ \S+ \S+ \S+ +(\d+) +\S+ (\d+) `, 'g');
     let hasRows = false;
     for (const table of this.#tables) {
       for await (const text of piecesOf(table)) {
+        hasRows ||= anyRow.test(text);
         for (const [, from = '', fromPort, to = '', toPort, uid, inode] of text.matchAll(row)) {
-          hasRows = true;
           for (const question of byPorts.get(`${fromPort} ${toPort}`) ?? []) {
             if (question.addresses !== `${addressOfHex(from)} ${addressOfHex(to)}`) continue;
             question.resolve(inode === '0' ? 'closed' : Number(uid));
@@ -105,21 +109,24 @@ export class SocketOwners {
   }
 }
 
-/** The text of a table in pieces of whole rows, in any order; nothing where the system has no such table, or hides it. */
+/** The text of a table in pieces of whole rows; nothing where the system has no such table, or hides it. */
 async function* piecesOf(path: string): AsyncGenerator<string> {
   await using file = await open(path).catch((error: unknown) => {
     if (!hasCode(error, 'ENOENT', 'EACCES', 'EPERM', 'ERR_ACCESS_DENIED')) throw error;
     return undefined;
   });
   if (file === undefined) return;
-  const read = async (): Promise<string> => {
-    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(readBytes), 0, readBytes, null);
-    return buffer.toString('latin1', 0, bytesRead);
-  };
-  for (let length = 2; ; length = Math.min(4 * length, mostReadsAtOnce)) {
-    const pieces = await Promise.all(Array.from({ length }, read));
-    yield* pieces;
-    if (pieces.includes('')) return;
+  const bytes = Buffer.allocUnsafe(buffersPerRead * bufferBytes);
+  const buffers = Array.from({ length: buffersPerRead }, (_, at) =>
+    bytes.subarray(at * bufferBytes, (at + 1) * bufferBytes),
+  );
+  for (let begun = ''; ;) {
+    const { bytesRead } = await file.readv(buffers);
+    if (bytesRead === 0) return;
+    const text = begun + bytes.toString('latin1', 0, bytesRead);
+    const end = text.lastIndexOf('\n') + 1;
+    yield text.slice(0, end);
+    begun = text.slice(end);
   }
 }
 

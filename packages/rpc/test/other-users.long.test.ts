@@ -1,9 +1,12 @@
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { createSystemRuntime, SimulatedWorld, silentLogger, type Timers } from '@flotilla/runtime';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { asOtherUser, needOtherUser, nobody } from '../../test-harness/test/other-user.ts';
@@ -60,6 +63,18 @@ describe.skipIf(process.platform !== 'linux')('the owner of a connection', () =>
     expect(await owners.ownerOf(accepted)).toBe('closed');
   });
 
+  test('is found in a row that two reads of the table share', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'flotilla-tables-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    const ports = Array.from({ length: 4_000 }, (_, at) => 0x1000 + at);
+    const rowOf = (port: number) =>
+      `${port}: 7F00007F:${port.toString(16).toUpperCase()} 7F00007F:0050 01 00000000:00000000 00:00000000 00000000  ${port} 0 1 1\n`;
+    await writeFile(join(directory, 'tcp'), ports.map(rowOf).join(''));
+    const owners = new SocketOwners([join(directory, 'tcp')]);
+    const ends = { localAddress: '127.0.0.127', localPort: 80, remoteAddress: '127.0.0.127' };
+    expect(await Promise.all(ports.map((remotePort) => owners.ownerOf({ ...ends, remotePort })))).toEqual(ports);
+  });
+
   test('is untold only where tables are missing or empty, and not where they cannot be read', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'flotilla-tables-'));
     onTestFinished(() => rm(directory, { recursive: true }));
@@ -71,6 +86,12 @@ describe.skipIf(process.platform !== 'linux')('the owner of a connection', () =>
   });
 });
 
+function ask(address: string, opening: Uint8Array = Buffer.alloc(0)): Promise<string> {
+  const socket = connect(Number(address.split(':')[1]), '127.0.0.1');
+  socket.write(Buffer.concat([opening, Buffer.from('ask')]));
+  return text(socket);
+}
+
 describe('a port without certificates', () => {
   async function openPort(insecure?: boolean, timers?: Timers): Promise<string> {
     const system = createSystemRuntime({ logger: silentLogger });
@@ -81,12 +102,6 @@ describe('a port without certificates', () => {
     });
     onTestFinished(() => port.close());
     return `127.0.0.1:${port.address.port}`;
-  }
-
-  function ask(address: string, opening: Uint8Array = Buffer.alloc(0)): Promise<string> {
-    const socket = connect(Number(address.split(':')[1]), '127.0.0.1');
-    socket.write(Buffer.concat([opening, Buffer.from('ask')]));
-    return text(socket);
   }
 
   test('closes a connection that has ended within its opening while its user was looked up', async () => {
@@ -115,4 +130,42 @@ describe('a port without certificates', () => {
     expect([await ask(own), await ask(address)]).toEqual(['the data', 'the data']);
     expect(await ask(third)).toContain('--insecure');
   });
+});
+
+// The server maps only its own user, who is a third one on the machine. So root and `nobody` are both outside.
+test.for([
+  [1_000, 'the data'],
+  [nobody, 'user namespace'],
+] as const)('a port that runs as %i in a user namespace serves nobody from outside', async ([id, toOwner], context) => {
+  needOtherUser(context);
+  const owner = nobody - 1;
+  const wrapper = [
+    `--reuid=${owner}`,
+    `--regid=${owner}`,
+    '--clear-groups',
+    'unshare',
+    `--map-user=${id}`,
+    process.execPath,
+  ];
+  const [rpc, runtime] = ['../dist/server.js', '../../runtime/dist/index.js'].map(
+    (path) => new URL(path, import.meta.url),
+  );
+  const canRun = promisify(execFile)('setpriv', [...wrapper, fileURLToPath(runtime as URL)]);
+  await canRun.catch(() => context.skip('another user cannot run the checkout in a user namespace'));
+  const program = `
+    const [{ openListeningPort }, { createSystemRuntime, silentLogger }] = [await import('${rpc}'), await import('${runtime}')];
+    const port = await openListeningPort({
+      address: { host: '127.0.0.1', port: 0 },
+      runtime: createSystemRuntime({ logger: silentLogger }),
+      protocols: [{ name: 'test', opening: Buffer.from('ask'), serve: (socket) => socket.resume().end('the data') }],
+    });
+    console.log(String(port.address.port));`;
+  const server = spawn('setpriv', [...wrapper, '--input-type=module', '--eval', program], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  onTestFinished(() => void server.kill('SIGKILL'));
+  const address = `127.0.0.1:${Number(String(await once(server.stdout, 'data')))}`;
+  expect(await ask(await asOtherUser(address, owner))).toContain(toOwner);
+  for (const outside of [address, await asOtherUser(address)])
+    expect(await ask(outside)).toMatch(/403 Forbidden.*user namespace.*even root/s);
 });
