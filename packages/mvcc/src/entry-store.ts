@@ -1,4 +1,5 @@
-import { type flotillapb, kvrpcpb, resumeKeyOf } from '@flotilla/protocol';
+import { errorpb, type flotillapb, kvrpcpb, resumeKeyOf } from '@flotilla/protocol';
+import { RowWorkError } from '@flotilla/txn-format';
 import { CommitReads } from './archive/commit-reads.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
 import type { StoreSweepers } from './entries/store-sweepers.ts';
@@ -70,7 +71,12 @@ export class EntryStore {
 
   clear(request: kvrpcpb.ClearEntriesRequest): Promise<kvrpcpb.ClearEntriesResponse> {
     const parts = { steps: this.#steps, reads: this.#reads, schemas: this.#schemas };
-    return clearPage(request, parts);
+    return clearPage(request, parts).catch((error: unknown) => {
+      if (!(error instanceof RowWorkError)) throw error;
+      const { message } = error;
+      const regionError = errorpb.Error.create({ message, invalidRequest: { field: 'condition', reason: message } });
+      return kvrpcpb.ClearEntriesResponse.create({ regionError });
+    });
   }
 
   fill(request: kvrpcpb.FillRowsRequest): Promise<kvrpcpb.FillRowsResponse> {

@@ -1,4 +1,5 @@
 // Durations and moments as users write them, such as `7d` and `2027-01-05T14:03:00Z`.
+import { isBuiltInError } from './realms.ts';
 
 const unitsMs = new Map([
   ['d', 86_400_000],
@@ -69,7 +70,8 @@ export function formatTime(timeMs: number): string {
 function attempt<Parsed>(parse: () => Parsed): Parsed | undefined {
   try {
     return parse();
-  } catch {
+  } catch (error) {
+    if (!isBuiltInError(error, 'RangeError')) throw error;
     return undefined;
   }
 }

@@ -4,9 +4,11 @@ import { collectionPrefix, compareKeys, keyOfText, keyText } from '@flotilla/reg
 import { runBounded } from '@flotilla/runtime';
 import {
   type Backfill,
+  type IndexedEntry,
   type IndexRows,
   indexedEntry,
   type RowTraits,
+  RowWorkError,
   type StoredPair,
   unnotedTraitsOf,
 } from '@flotilla/txn-format';
@@ -93,9 +95,9 @@ class Run {
 
   add(pair: StoredPair): void {
     const rows = this.#rows;
-    const entry = indexedEntry(pair);
+    const entry = decodedEntry(pair);
     const own = rows.rowsOf(entry);
-    const isRefused = rows.flawOf(own) !== undefined || rows.refuses(entry);
+    const isRefused = entry === undefined || rows.flawOf(own) !== undefined || rows.refuses(entry);
     const traits = unnotedTraitsOf(rows, own);
     if (traits !== undefined) this.traits = { ...this.traits, ...traits };
     this.entries += 1;
@@ -128,5 +130,15 @@ class Run {
       [page, bytes] = [[], 0];
     }
     if (page.length > 0) yield page;
+  }
+}
+
+/** `undefined` for a value that cannot be decoded. The transaction that takes its entry records the failure of the build. */
+function decodedEntry(pair: StoredPair): IndexedEntry | undefined {
+  try {
+    return indexedEntry(pair);
+  } catch (error) {
+    if (!(error instanceof RowWorkError)) throw error;
+    return undefined;
   }
 }

@@ -9,6 +9,7 @@ import {
   isRebuild,
   type Row,
   type RowTraits,
+  RowWorkError,
   type StoredIndex,
 } from '@flotilla/txn-format';
 import type { ConfinedTransaction } from './confined-collection.ts';
@@ -61,7 +62,9 @@ async function writesOf(tx: ConfinedTransaction, rows: IndexRows, wanted: readon
 
 /** Throws an error again unless it shows that the entries do not fit the index. */
 function failureOf({ id }: StoredIndex, error: unknown): BuildFailure {
-  const isMisfit = error instanceof TransactionError && ['duplicate', 'invalidArgument'].includes(error.code);
+  const isMisfit =
+    error instanceof RowWorkError ||
+    (error instanceof TransactionError && ['duplicate', 'invalidArgument'].includes(error.code));
   if (!isMisfit) throw error;
   const message = error.message.slice(0, catalogLimits.messageLength);
   if (!(error instanceof DuplicateError)) return { id, message };

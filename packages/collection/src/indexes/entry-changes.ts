@@ -1,5 +1,5 @@
 // A small entry may have thousands of rows. So the rows of a transaction are counted while they are made, entry by entry and index by index.
-import type { BytePair, OwnWrites } from '@flotilla/txn-client';
+import { type BytePair, type OwnWrites, withinRowLimits } from '@flotilla/txn-client';
 import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
 import { rowsToWrite } from './index-row.ts';
 import { IndexChanges } from './row-writes.ts';
@@ -31,7 +31,7 @@ export class EntryChanges {
 
   /** `undefined` stands for an absent entry. @throws {TransactionError} with code `transactionTooLarge` or `invalidArgument`. */
   add(former: BytePair | undefined, next: BytePair | undefined): void {
-    const [before, after] = [former && indexedEntry(former), next && indexedEntry(next)];
+    const [before, after] = withinRowLimits(() => [former && indexedEntry(former), next && indexedEntry(next)]);
     for (const changes of this.indexes) {
       const { rows } = changes;
       const { added, removed } = changes.add({

@@ -6,6 +6,7 @@ import {
   type Grouping,
   groupReaderOf,
   hasOrdinaryYear,
+  RowWorkError,
   rowFieldsReaderOf,
   timeOfField,
   valueReaders,
@@ -54,9 +55,19 @@ export class RowReader {
 
   /** The value of an index's row is the list of its fields. One that the row does not tell is a symbol, and so an unusual cell. */
   #valueOf(key: Uint8Array, stored: Uint8Array): unknown {
-    if (!isIndexKey(key)) return comparedContent(stored, contentStartOf(stored));
+    if (!isIndexKey(key)) return decodedOrLeft(stored);
     this.#rowFieldsOf ??= rowFieldsReaderOf(this.sources.flatMap((source) => ('path' in source ? source.path : [])));
     return this.#rowFieldsOf(key);
+  }
+}
+
+/** A value that fails to decode is left to the row path, where it fails only the queries whose range holds it. */
+function decodedOrLeft(stored: Uint8Array): unknown {
+  try {
+    return comparedContent(stored, contentStartOf(stored));
+  } catch (error) {
+    if (!(error instanceof RowWorkError)) throw error;
+    return undefined;
   }
 }
 

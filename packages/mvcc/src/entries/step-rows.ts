@@ -7,10 +7,12 @@ import {
   addChangedRows,
   type ChangedRows,
   contentOf,
+  type IndexedEntry,
   type IndexRows,
   indexedEntry,
   maxTimestamp,
   type Row,
+  RowWorkError,
   unnotedTraitsOf,
 } from '@flotilla/txn-format';
 import type { HeldKeys } from '../latches.ts';
@@ -67,8 +69,9 @@ export class StepRows {
     if (indexes === undefined || this.#maxBytes === 0) return 'transaction';
     const tooMuch = this.#bytes === 0 ? 'transaction' : 'later';
     if (!this.#spend(indexes.length * ((before?.length ?? 0) + (after?.length ?? 0)))) return tooMuch;
-    const former = before && !formerRows ? indexedEntry({ key, value: before }) : undefined;
-    const next = after && indexedEntry({ key, value: after });
+    const former = formerRows ? undefined : entryOf(key, before);
+    const next = entryOf(key, after);
+    if (former === 'transaction' || next === 'transaction') return 'transaction';
     const writes: RowWrite[] = [];
     for (let at = 0; at < indexes.length; at += 1) {
       const rows = indexes[at] as IndexRows;
@@ -127,4 +130,14 @@ function isOfOtherEntry(records: KeyRecords, row: Row): boolean {
   const stored = records.newestDataUpTo(maxTimestamp)?.write;
   if (stored?.kind !== 'put') return false;
   return stored.value === undefined || compareKeys(contentOf(stored.value), contentOf(row.value)) !== 0;
+}
+
+/** A value that this leader cannot decode is left to the client, which either can or tells the user. */
+function entryOf(key: Uint8Array, value: Uint8Array | undefined): IndexedEntry | 'transaction' | undefined {
+  try {
+    return value && indexedEntry({ key, value });
+  } catch (error) {
+    if (!(error instanceof RowWorkError)) throw error;
+    return 'transaction';
+  }
 }

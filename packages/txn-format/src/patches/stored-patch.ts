@@ -8,6 +8,7 @@
 import { utf8TextFrom } from '@flotilla/runtime';
 import { contentStartOf, maxContentBytes, withContent } from '../entry-value.ts';
 import { decodeStructured, isStructured, structuredContent } from '../structured-content.ts';
+import { reasonOfFailedDecoding } from '../values/content.ts';
 import { isNumberText, isRounded, type NumberText, parseKeepingNumbers, roundingReason } from './number-text.ts';
 import {
   applyPatch,
@@ -53,12 +54,12 @@ export function patchStored(
   if (live !== undefined && !isWide && isStructured(live, contentStartOf(live)))
     return refused("the stored value is no JSON; open the collection with values: 'structured'");
   const present = live && decoded(live, parseKeepingNumbers);
-  if (live !== undefined && present === undefined) return refused('the stored value is neither JSON nor structured');
+  if (present?.refusal !== undefined) return present;
   let patched = present?.value;
   /** The value or the patch whose expiry the result has. */
   let header = live ?? first;
   for (const sent of [first, ...later]) {
-    const patch = received(decoded(sent, JSON.parse)?.value);
+    const patch = received(decoded(sent, JSON.parse).value);
     if (!isWellFormed(patch, isWide)) return malformed;
     const outcome = applyPatch(patched, patch, checksBounds);
     if (outcome.refusal !== undefined) return outcome;
@@ -102,13 +103,13 @@ export function* unpackPatches(packed: Uint8Array): Generator<Uint8Array> {
   } while (at < bytes.length);
 }
 
-function decoded(stored: Uint8Array, parse: (text: string) => unknown): { readonly value: unknown } | undefined {
+function decoded(stored: Uint8Array, parse: (text: string) => unknown): Patched<unknown> {
   const from = contentStartOf(stored);
   try {
     if (isStructured(stored, from)) return { value: decodeStructured(stored.subarray(from)) };
     return { value: parse(utf8TextFrom(stored, from) ?? '') };
-  } catch {
-    return undefined;
+  } catch (error) {
+    return refused(reasonOfFailedDecoding(error, stored, from) ?? 'the stored value is neither JSON nor structured');
   }
 }
 

@@ -1,11 +1,9 @@
 // What conditions and totals share on their way between a client and a store: JSON, and its limits.
 import { also, type RecordRule, text } from '../record-rules.ts';
+import { RowWorkError } from '../row-work-error.ts';
 import { isFieldPath, maxPathLength } from '../values/path.ts';
 
-/** A condition or totals are malformed, or break a limit. The message is for the caller, and a repetition would not help. */
-export class RowWorkError extends Error {
-  override readonly name = 'RowWorkError';
-}
+export { RowWorkError };
 
 /** The limits of conditions and totals. */
 export const rowWorkLimits = {
