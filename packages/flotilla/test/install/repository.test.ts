@@ -12,7 +12,8 @@ test.skipIf(repository === '')(
   'npm installs the package from a repository, and it does the main job',
   async (context) => {
     project = await InstalledProject.create();
-    const obstacle = await project.install('--allow-git=root', `git+file://${repository}`);
+    await project.write('.npmrc', 'allow-git=root\n');
+    const obstacle = await project.install(`git+file://${repository}`);
     if (obstacle !== undefined) return context.skip(obstacle);
     expect((await project.run('flotilla', '--version')).code).toBe(0);
     await doMainJob(project);
