@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig, type Plugin } from 'vitest/config';
 
 const busyLoops = fileURLToPath(new URL('tools/dev/src/busy-loops.mjs', import.meta.url));
+const noFastApiCalls = fileURLToPath(new URL('packages/runtime/startup/no-fast-api-calls.cjs', import.meta.url));
 const platformSkips = fileURLToPath(new URL('tools/dev/src/platform-skips.mjs', import.meta.url));
 const propertySeed = fileURLToPath(new URL('tools/dev/src/property-seed.mjs', import.meta.url));
 
@@ -47,6 +48,7 @@ export default defineConfig({
       ...(process.env['FLOTILLA_SOAK'] === '0' ? ['**/*.soak.test.ts'] : []),
     ],
     setupFiles: [
+      noFastApiCalls,
       propertySeed,
       ...(process.platform === 'linux' ? [] : [platformSkips]),
       ...(process.env['FLOTILLA_BUSY_LOOPS'] === undefined ? [] : [busyLoops]),

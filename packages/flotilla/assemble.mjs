@@ -1,11 +1,11 @@
 // Puts the built parts into `dist`, so that the package stands alone.
-import { chmodSync, cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { carryLibraries } from './assembly/carried-libraries.mjs';
 import { writeCode } from './assembly/code.mjs';
 import { writeCommonJs } from './assembly/commonjs.mjs';
 import { writeDeclarations } from './assembly/declarations.mjs';
-import { compiled, dist, parts, specifierFrom, write } from './assembly/layout.mjs';
+import { compiled, dist, parts, specifierFrom, startupFolder, write } from './assembly/layout.mjs';
 import { derivedFields, home, readManifest } from './parts.mjs';
 
 checkManifest();
@@ -33,14 +33,21 @@ function checkManifest() {
   }
 }
 
-/** Copies what a part has beside its modules: its version, its commands, its pages, and a bundle that it has made itself. */
+/** Copies what a part has beside its modules: its version, its commands, its startup files, its pages, and a bundle that it has made itself. */
 function copyFiles({ name, directory, manifest: { version, type } }) {
   write(join(dist, name, 'package.json'), `${JSON.stringify({ version, type })}\n`);
-  for (const folder of ['bin', 'page', 'dist/page', 'dist/bundle']) {
+  for (const folder of ['bin', 'startup', 'page', 'dist/page', 'dist/bundle']) {
     if (!existsSync(join(directory, folder))) continue;
     const filter = (path) => !path.endsWith('.map');
     cpSync(join(directory, folder), join(dist, name, folder), { recursive: true, filter });
   }
+  for (const file of globSync('bin/*.js', { cwd: join(dist, name) })) resolveStartupFiles(join(dist, name, file));
+}
+
+/** In the package, a part cannot be found by its name. */
+function resolveStartupFiles(file) {
+  const folder = specifierFrom(dirname(file), startupFolder);
+  write(file, readFileSync(file, 'utf8').replaceAll('@flotilla/runtime/startup', folder));
 }
 
 /** Commands are CommonJS, which Node starts faster; a program that is a module comes by `import`. */
@@ -51,6 +58,9 @@ function writeCommand(command, program) {
   write(join(dirname(file), 'package.json'), `${JSON.stringify({ type: 'commonjs' })}\n`);
   const load = isCommonJs ? 'require' : 'import';
   const from = (path) => specifierFrom(dirname(file), join(dist, path));
-  write(file, `#!/usr/bin/env node\nrequire('${from('ctl/bin/compile-cache.cjs')}');\n${load}('${from(program)}');\n`);
+  const first = ['runtime/startup/command-check.cjs', 'ctl/bin/compile-cache.cjs'].map(
+    (path) => `require('${from(path)}');\n`,
+  );
+  write(file, `#!/usr/bin/env node\n${first.join('')}${load}('${from(program)}');\n`);
   chmodSync(file, 0o755);
 }

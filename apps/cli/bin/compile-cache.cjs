@@ -1,4 +1,4 @@
-// Turns on Node's compile cache for a command. All commands of the package load this file first.
+// Turns on Node's compile cache for a command. All commands of the package load this file before their own code.
 //
 // Invariant: only this user can write the cache, since it holds code that the command runs. Node's default directory lies in the shared
 // temporary one, where another user could have made it first. So the commands use the user's own cache directory, or go without a cache.

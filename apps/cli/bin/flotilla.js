@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 // CommonJS, which Node starts faster than a module.
+require('@flotilla/runtime/startup/command-check.cjs');
 require('./compile-cache.cjs');
 try {
   require('../dist/bundle/main.cjs');
@@ -8,3 +9,4 @@ try {
   process.stderr.write('flotilla: not built yet; run `npm start` or `npm run build` in the checkout first\n');
   process.exitCode = 70;
 }
+require('@flotilla/runtime/startup/no-fast-api-calls.cjs');

@@ -27,6 +27,8 @@ export const exitCode = {
   lockLost: 76,
   /** The user lacks the permission, or could not be authenticated. */
   notPermitted: 77,
+  /** This Node.js is too old, or lacks `Temporal`. */
+  unsupportedNode: 78,
   /** The command to run under a lock cannot be run. This code and the next are those of shells. */
   commandNotRunnable: 126,
   /** The command to run under a lock was not found. */

@@ -168,7 +168,8 @@ Exit codes: 0 done · 1 key not found · 64 wrong usage ·
 70 internal error · 72 port in use ·
 73 order not done, version or lock in the way · 74 output not written ·
 75 outcome of a write unknown · 76 lock lost ·
-77 not permitted · 130 interrupted; lock: otherwise those of its command`;
+77 not permitted · 78 unsupported Node.js ·
+130 interrupted; lock: otherwise those of its command`;
 
 /** Adds the options of a command that writes raw keys or a collection. */
 function writing(command: Command): Command {

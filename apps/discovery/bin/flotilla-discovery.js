@@ -1,4 +1,6 @@
 #!/usr/bin/env node
+import '@flotilla/runtime/startup/command-check.cjs';
+import '@flotilla/runtime/startup/no-fast-api-calls.cjs';
 import { existsSync } from 'node:fs';
 
 const main = new URL('../dist/main.bundle.js', import.meta.url);

@@ -13,6 +13,9 @@ export const compiled = join(dist, 'compiled');
 /** The folder of the bundles that all entries and servers share. */
 export const bundleFolder = join(dist, 'bundle');
 
+/** The folder of the files that check and prepare Node.js for an entry or a command. */
+export const startupFolder = join(dist, 'runtime', 'startup');
+
 /** The built module behind each name that a part may be imported by. */
 export const modulesByName = new Map(
   parts.flatMap(({ directory, manifest }) =>

@@ -11,8 +11,8 @@ test.each([
 ])('under npm $command, `prepare` builds: $builds (built before: $isBuilt)', ({ builds, command, isBuilt }) => {
   const checkout = mkdtempSync(join(tmpdir(), 'flotilla-prepare-'));
   onTestFinished(() => rmSync(checkout, { recursive: true }));
-  for (const file of ['tools/dev/src/prepare.mjs', 'tools/dev/src/setup.mjs']) {
-    cpSync(new URL(`../../../${file}`, import.meta.url), join(checkout, file));
+  for (const file of ['tools/dev/src/prepare.mjs', 'tools/dev/src/setup.mjs', 'packages/runtime/startup']) {
+    cpSync(new URL(`../../../${file}`, import.meta.url), join(checkout, file), { recursive: true });
   }
   const commands = join(checkout, 'packages/flotilla/dist/bin');
   mkdirSync(commands, { recursive: true });

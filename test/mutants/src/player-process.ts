@@ -58,7 +58,7 @@ export class PlayerProcess {
   async #start(): Promise<ChildProcess> {
     const player = fileURLToPath(new URL('../dist/player.js', import.meta.url));
     const child = fork(player, this.#mutantId === undefined ? [] : [this.#mutantId], {
-      execArgv: ['--max-old-space-size=1024'],
+      execArgv: ['--max-old-space-size=1024', '--no-turbo-fast-api-calls'],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });
     this.#child = child;

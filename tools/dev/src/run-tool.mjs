@@ -1,5 +1,6 @@
 // `run-tool.mjs PROJECT ENTRY [argument ...]`: installs when needed, builds PROJECT and what it needs, and runs ENTRY, a path
 // from the root, in this process with the arguments that follow. So a tool works on a fresh clone.
+import '../../../packages/runtime/startup/no-fast-api-calls.cjs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { presentCommit, seedOf } from './commit-seed.mjs';

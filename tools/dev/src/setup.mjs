@@ -1,4 +1,5 @@
-// What every command of the checkout begins with: a Node that is new enough, and the packages of the lockfile.
+// What every command of the checkout begins with: a Node that Flotilla supports, and the packages of the lockfile.
+import '../../../packages/runtime/startup/command-check.cjs';
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -9,19 +10,11 @@ import { fileURLToPath } from 'node:url';
 export const root = fileURLToPath(new URL('../../..', import.meta.url)).replace(/[\\/]$/, '');
 
 const modules = join(root, 'node_modules');
-const minimumNode = [26, 15];
 /** The packages of the programs that are not named after their package. */
 const packageOf = { biome: '@biomejs/biome', tsc: 'typescript' };
 
-function requireNode() {
-  const [major, minor] = process.versions.node.split('.').map(Number);
-  if (major > minimumNode[0] || (major === minimumNode[0] && minor >= minimumNode[1])) return;
-  process.stderr.write(`Flotilla needs Node ${minimumNode.join('.')} or newer; this is ${process.versions.node}.\n`);
-  process.exit(69);
-}
-
 /** Installs from the lockfile unless what is installed already comes from this very lockfile. */
-function installWhenNeeded() {
+export function setUp() {
   const lock = createHash('sha256')
     .update(readFileSync(join(root, 'package-lock.json')))
     .digest('hex');
@@ -94,12 +87,6 @@ export function bin(name) {
 
 function manifestOf(name) {
   return join(modules, packageOf[name] ?? name, 'package.json');
-}
-
-/** Node and packages in place. */
-export function setUp() {
-  requireNode();
-  installWhenNeeded();
 }
 
 /**

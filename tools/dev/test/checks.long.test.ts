@@ -52,7 +52,14 @@ test('a failure has what V8 printed before it ended a process, however long ago 
 test('a run ends at a failed certain check, and repeats only what has not passed on the same tree', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'flotilla-checks-'));
   const at = (path: string) => join(folder.path, path);
-  for (const path of ['tools/dev/src', 'tools/dev/tsconfig.json', 'nx.json', 'package-lock.json', '.gitignore'])
+  for (const path of [
+    'packages/runtime/startup',
+    'tools/dev/src',
+    'tools/dev/tsconfig.json',
+    'nx.json',
+    'package-lock.json',
+    '.gitignore',
+  ])
     cpSync(join(root, path), at(path), { recursive: true });
   symlinkSync(join(root, 'node_modules'), at('node_modules'), 'junction');
   writeFileSync(at('package.json'), '{ "name": "small" }');
