@@ -54,7 +54,7 @@ export const defaultTransactionLimits = {
   foldedKeysPerChunk: 64,
   /** The keys of a chunk that a query reads one by one, because they are locked, expired or unusual. With more it takes the row path. */
   rowReadsPerChunk: 256,
-  /** A query on columns lets other work run after this time. */
+  /** A query, on columns or on rows, lets other work run after this time. */
   cachedSliceMs: 2,
   /** The entries and the catalog that a lookup gets with its rows, which holds up the thread; 0 turns that off. */
   followedRows: 257,

@@ -10,6 +10,7 @@ import {
   keyText,
   prefixEnd,
 } from '@flotilla/region';
+import { TimeSlice } from '@flotilla/runtime';
 import {
   type Condition,
   currentWriterFlag,
@@ -27,6 +28,7 @@ import { bytesOfRemoval } from './entries/step-rows.ts';
 import type { SchemaVersions } from './indexes/schema-versions.ts';
 import { maxKeyErrors } from './key-error.ts';
 import type { PageHeads } from './memory/page-heads.ts';
+import { PacedCondition } from './pushdown/paced-condition.ts';
 import { versionInHead } from './records/head-record.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import { distinctKeys } from './request-scope.ts';
@@ -84,7 +86,7 @@ export async function clearPage(request: Request, parts: ClearParts): Promise<Re
   const scan = { context: request.context, startKey, endKey, version, limit, keysOnly, mayStop: true };
   const entries: PageEntry[] = [];
   const scanner: Scanner = (one) => {
-    const selection = selectionOf(condition, leavesAll ? undefined : heads, entries);
+    const selection = selectionOf(condition, leavesAll ? undefined : heads, entries, steps);
     return scanHere(one, (snapshot, asked, help) => scanRegion(snapshot, asked, { ...help, selection }));
   };
   const scanned = await reads.scanBy(kvrpcpb.ScanRequest.create(scan), scanner);
@@ -102,7 +104,13 @@ function entryOf(key: Uint8Array): PageEntry {
 }
 
 /** Has a scan take the entries that meet the condition, and makes them the page's `entries`, whose heads it has passed. */
-function selectionOf(condition: Condition | undefined, heads: PageHeads | undefined, entries: PageEntry[]): Selection {
+function selectionOf(
+  condition: Condition | undefined,
+  heads: PageHeads | undefined,
+  entries: PageEntry[],
+  { limits, runtime }: RegionSteps,
+): Selection {
+  const paced = condition && new PacedCondition(condition, new TimeSlice(runtime, limits.cachedSliceMs));
   const matches = condition && matcherOf(condition);
   let head: Uint8Array | undefined;
   entries.length = 0;
@@ -111,8 +119,9 @@ function selectionOf(condition: Condition | undefined, heads: PageHeads | undefi
     notePassed(found) {
       head = found.head;
     },
+    prepare: (key, value) => paced?.prepare(key, value),
     takes(key, value) {
-      if (matches?.(value) === false) return false;
+      if ((paced?.verdict() ?? matches?.(value)) === false) return false;
       if (heads === undefined) return true;
       const entry = entryOf(key);
       entries.push(entry);

@@ -2,7 +2,7 @@
 import { dataKey, MemoryEngine } from '@flotilla/engine';
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, keyText, prefixEnd, successorOf } from '@flotilla/region';
-import { SimulatedWorld } from '@flotilla/runtime';
+import { runSteps, SimulatedWorld } from '@flotilla/runtime';
 import {
   type Condition,
   clusterKeyOf,
@@ -98,7 +98,7 @@ export function createCachedStore(limits: Partial<TransactionLimits>) {
 
   function resultOf({ examined, totals }: PushdownSelection, pairs: readonly kvrpcpb.KvPair[]) {
     const shown = pairs.map(({ commitTs, key, startTs, value }) => [keyText(key), keyText(value), commitTs, startTs]);
-    return { examined, pairs: shown, groups: totals?.groups(), best: totals?.best?.rows() };
+    return { examined, pairs: shown, groups: totals?.groups(), best: totals?.best && runSteps(totals.best.rows()) };
   }
 
   /** Asks as a client does, request after request. */

@@ -50,6 +50,11 @@ const { condition } = fc.letrec<{ condition: Condition }>((tie) => ({
       path,
       of: fc.record({ op: fc.constant('gte'), path: fc.constant(''), field }),
     }),
+    fc.record({
+      op: fc.constantFrom('has', 'record'),
+      path,
+      of: fc.record({ op: fc.constant('gte'), path: fc.constant('x'), field }),
+    }),
     fc.record({ op: fc.constant('not'), of: tie('condition') }),
     fc.record({ op: fc.constantFrom('all', 'any'), of: fc.array(tie('condition'), { maxLength: 3 }) }),
   ),

@@ -140,10 +140,8 @@ test('a snapshot below the safe point is refused although the cache has it', asy
   expect((await run(ask(sum, version))).result).toBe('collected');
 });
 
-test('a query lets other work run between its chunks', async () => {
-  const { ask, cachedOf, fill, run, runtime } = createShop({ cachedSliceMs: 0 });
-  await fill(500);
-  await cachedOf(sum);
+/** The turns of the event loop during a query, whose answer is checked. */
+async function turnsOf({ ask, expected, now, run, runtime }: ReturnType<typeof createShop>, query: Query) {
   let turns = 0;
   let isDone = false;
   const turn = () => {
@@ -151,6 +149,114 @@ test('a query lets other work run between its chunks', async () => {
     if (!isDone) runtime.timers.defer(turn);
   };
   runtime.timers.defer(turn);
-  await run(ask(sum).finally(() => (isDone = true)));
-  expect(turns).toBeGreaterThanOrEqual(10);
+  const version = now();
+  const { result } = await run(ask(query, version).finally(() => (isDone = true)));
+  expect(await run(expected(query, version))).toEqual([result]);
+  return turns;
+}
+
+test('a query lets other work run between its chunks', async () => {
+  const shop = createShop({ cachedSliceMs: 0 });
+  await shop.fill(500);
+  await shop.cachedOf(sum);
+  expect(await turnsOf(shop, sum)).toBeGreaterThanOrEqual(10);
+});
+
+const inOneOf = (windows: number): Condition => ({
+  op: 'has',
+  path: 'times',
+  of: { op: 'any', of: Array.from({ length: windows }, (_, at) => ({ op: 'lt', path: '', field: 0 - at })) },
+});
+
+test('a step on columns counts each comparison with each element', async () => {
+  const shop = createShop({ cachedSliceMs: 0, rowsPerChunk: 4_096 });
+  await shop.write(0, 200, () => json({ times: Array.from({ length: 20 }, (_, at) => at) }));
+  const query = { where: inOneOf(100) };
+  await shop.cachedOf(query);
+  expect(await shop.cachedOf(query)).toBe(200);
+  expect(await turnsOf(shop, query)).toBeGreaterThan((200 * 20 * 100) / 40_000);
+});
+
+test.for([
+  ['between rows', 100, 1, 100],
+  ['within a long row', 1, 1_000, 1_000],
+] as const)('a condition without the cache lets other work run %s', async ([, rows, length, turns]) => {
+  const shop = createShop({ cachedSliceMs: 0, columnBytes: 0 });
+  await shop.write(0, rows, () => json({ times: [...Array.from({ length }, (_, at) => at), -1] }));
+  expect(await turnsOf(shop, { where: inOneOf(100), totals: null })).toBeGreaterThanOrEqual(turns);
+  expect(await turnsOf(shop, { where: inOneOf(100) })).toBeGreaterThanOrEqual(turns);
+});
+
+const withText = (at: number) => json({ cents: at, text: `${at} ${'x'.repeat(1_500)}` });
+const byText: Query = { where: { op: 'startsWith', path: 'text', field: '7' } };
+
+test.for(['before', 'after'])(
+  'a count by a long string that does not fit leaves room for a report %s it',
+  async (when) => {
+    const { cachedOf, write } = createShop({ columnBytes: 1_500_000, rowsPerChunk: 1_000 });
+    await write(0, 1_200, withText);
+    if (when === 'before') await cachedOf(sum);
+    await cachedOf(byText);
+    expect(await cachedOf(byText)).toBeGreaterThan(0);
+    if (when === 'after') await cachedOf(sum);
+    expect(await cachedOf(sum)).toBe(1_200);
+  },
+);
+
+test('an idle column goes while its chunk is in use, and the small chunks become one again', async () => {
+  const { bytes, cachedOf, world, write } = createShop({ rowsPerChunk: 1_000 });
+  await write(0, 700, withText);
+  await cachedOf(sum);
+  const narrow = bytes();
+  await cachedOf(byText);
+  expect(bytes()).toBeGreaterThan(1_000_000);
+  for (let minutes = 0; minutes <= 16; minutes += 4) {
+    await world.advance(4 * 60_000);
+    expect(await cachedOf(sum)).toBe(700);
+  }
+  expect(bytes()).toBe(narrow);
+});
+
+test.for(['deleted', 'overwritten'])('the cache forgets the values of %s rows', async (how) => {
+  const { bytes, cachedOf, write } = createShop({ rowsPerChunk: 4_096 });
+  await write(0, 100, withText);
+  await cachedOf(byText);
+  const first = bytes();
+  for (let from = 0; from < 300; from += 50) {
+    if (how === 'deleted') {
+      await write(from + 100, from + 150, withText);
+      await write(from, from + 50, () => undefined);
+    } else await write(0, 50, (at) => withText(at + from + 100));
+    expect(await cachedOf(byText)).toBe(100);
+    expect(bytes()).toBeLessThan(1.6 * first);
+  }
+});
+
+test('chunks whose rows are all deleted become one', async () => {
+  const { bytes, cachedOf, fill, write } = createShop({ foldedKeysPerChunk: 0 });
+  await fill(500);
+  await cachedOf(sum);
+  await write(0, 490, () => undefined);
+  expect(await cachedOf(sum)).toBe(10);
+  // An empty chunk with one column counts as 3 KiB.
+  expect(bytes()).toBeLessThan(6_000);
+});
+
+test('a condition on the objects in an array comes from the cache, whatever else those hold', async () => {
+  const { cachedOf, write } = createShop();
+  await write(0, 100, (at) => json({ lines: [{ sku: `s${at % 5}`, count: at, note: 'x'.repeat(3_000) }, 7] }));
+  const withLine = (sku: string): Query => ({
+    where: {
+      op: 'has',
+      path: 'lines',
+      of: {
+        op: 'all',
+        of: [
+          { op: 'oneOf', path: 'sku', fields: [sku] },
+          { op: 'gt', path: 'count', field: 50 },
+        ],
+      },
+    },
+  });
+  expect([await cachedOf(withLine('s1')), await cachedOf(withLine('s2'))]).toEqual([0, 100]);
 });

@@ -92,6 +92,7 @@ export {
   type TemporalDuration,
   type TemporalInstant,
 } from './temporal-arguments.ts';
+export { runSteps, type Steps, TimeSlice } from './time-slice.ts';
 export { formatDuration, formatTime, parseDuration, parseTime } from './time-text.ts';
 export { afterContinuations, keepProcessAlive, nextTurn, type TimerHandle, type Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';

@@ -3,6 +3,7 @@
 import { weightOf, weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion, isReservedRange } from '@flotilla/region';
+import { TimeSlice } from '@flotilla/runtime';
 import {
   encodeCondition,
   encodeTotalsSpec,
@@ -28,7 +29,7 @@ interface KeySource extends Pick<PageSource, 'settle'> {
     time: CallTime,
     isRepeated: boolean,
   ): Pick<kvrpcpb.PassRequest, 'isOfPast' | 'pastLeadMs' | 'version' | 'waitMs'>;
-  take(answer: ScanAnswer): void;
+  take(answer: ScanAnswer): Promise<void>;
 }
 
 const noBytes = new Uint8Array(0);
@@ -100,7 +101,7 @@ export class PushdownScans {
         isRepeated = errors.length > 0;
         if (isRepeated) await source.settle(errors, time, passed);
         else {
-          source.take(answer);
+          await source.take(answer);
           open = open.slice(
             resumeKey.length === 0 ? sent.length : sent.findIndex((key) => compareKeys(key, resumeKey) === 0) + 1,
           );
@@ -163,12 +164,14 @@ export class PushdownScans {
 type Build = (context: kvrpcpb.Context, region: ScanAnswer['region']) => Partial<kvrpcpb.PassRequest>;
 
 /** The pairs of an answer that the caller gets. What the selection adds up has been added afterwards. */
-export function selectedOf(
+export async function selectedOf(
   { response: { pairs }, totals }: ScanAnswer,
   selection: PushdownSelection,
-): readonly BytePair[] {
+  { runtime }: ClientDependencies,
+): Promise<readonly BytePair[]> {
   if (totals === undefined) return selectHere(pairs, selection);
-  withinRowLimits(() => selection.totals?.merge(totals));
+  if (selection.totals !== undefined)
+    await new TimeSlice(runtime).run(selection.totals.mergeInSteps(totals)).catch(throwAsInvalid);
   return pairs;
 }
 
@@ -184,6 +187,10 @@ export function withinRowLimits<Result>(work: () => Result): Result {
   try {
     return work();
   } catch (error) {
-    throw error instanceof RowWorkError ? new TransactionError('invalidArgument', error.message) : error;
+    return throwAsInvalid(error);
   }
+}
+
+function throwAsInvalid(error: unknown): never {
+  throw error instanceof RowWorkError ? new TransactionError('invalidArgument', error.message) : error;
 }

@@ -72,7 +72,7 @@ export interface PageSource {
   /** See `SnapshotReader.settle`. */
   settle(errors: readonly kvrpcpb.KeyError[], time: CallTime, passed: Set<bigint>): Promise<void>;
   /** Takes in an answer that counts, once, and returns the caller's pairs. */
-  take(answer: ScanAnswer): readonly BytePair[];
+  take(answer: ScanAnswer): readonly BytePair[] | Promise<readonly BytePair[]>;
 }
 
 const defaultScanAheadAfterPairs = 1_024;

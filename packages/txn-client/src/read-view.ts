@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { compareKeys, keyText, prefixEnd, successorOf } from '@flotilla/region';
-import { type KnownOptions, optionsFlawOf, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
+import { type KnownOptions, optionsFlawOf, rangeFlawOf, runBounded, type Steps, withOwnBytes } from '@flotilla/runtime';
 import { type Condition, matcherOf, type Totals } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
@@ -97,6 +97,11 @@ export class ViewReader<Data> implements ReadView<Data> {
     this.#codec = codec;
     this.#options = options;
     reader.memory.keepsFound = options.writes !== undefined;
+  }
+
+  /** As `SnapshotReader.inSlices`. */
+  inSlices<Result>(steps: Steps<Result>): Promise<Result> {
+    return this.#reader.inSlices(steps);
   }
 
   /** The pairs of a full page of a scan. */

@@ -1,6 +1,7 @@
 import { currentCall, during } from '@flotilla/client';
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyBefore } from '@flotilla/region';
+import { type Steps, TimeSlice } from '@flotilla/runtime';
 import {
   clusterKeyOf,
   leaderTimestamp,
@@ -222,9 +223,9 @@ export class SnapshotReader {
     const unread = await this.#pushdownScans().scanKeys(keys, selection, timeOfPart, {
       fields: (time, isRepeated) => this.#readFields(time, isRepeated),
       settle: (errors, time, passed) => this.settle(errors, time, passed),
-      take: (answer) => {
+      take: async (answer) => {
         noteExamined(answer);
-        pairs.push(...selectedOf(answer, selection));
+        pairs.push(...(await selectedOf(answer, selection, this.#deps)));
       },
     });
     const read = unread.length === 0 ? [] : await this.getPairs(unread, timeOfPart);
@@ -247,7 +248,7 @@ export class SnapshotReader {
         noteExamined(answer);
         this.memory.marks?.note(answer);
         this.#keepFollowed(answer.response);
-        return selection === undefined ? answer.response.pairs : selectedOf(answer, selection);
+        return selection === undefined ? answer.response.pairs : selectedOf(answer, selection, this.#deps);
       },
     };
   }
@@ -297,6 +298,11 @@ export class SnapshotReader {
     noteExamined(this.#firstPage.answer);
     this.#firstPage = undefined;
     return pairs;
+  }
+
+  /** Runs long work on what was read, and lets other work run meanwhile. */
+  inSlices<Result>(steps: Steps<Result>): Promise<Result> {
+    return new TimeSlice(this.#deps.runtime).run(steps);
   }
 
   /** The locks that do not block, for requests that read in other ways. */

@@ -26,7 +26,7 @@ export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPage' | 'r
   Partial<
     Pick<
       ViewReader<unknown>,
-      'addKeys' | 'addRange' | 'countLasting' | 'keepFound' | 'keepOpen' | 'pagePairs' | 'readMatching'
+      'addKeys' | 'addRange' | 'countLasting' | 'inSlices' | 'keepFound' | 'keepOpen' | 'pagePairs' | 'readMatching'
     >
   >;
 

@@ -1,4 +1,5 @@
 // The best rows and the best groups against a plain sort, however the entries are divided among stores.
+import { runSteps } from '@flotilla/runtime';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Totals } from '../src/rows/totals.ts';
@@ -48,9 +49,9 @@ test('the best rows are the first of a plain sort, from any place and in both di
         { ...countOnly, best: { orderBy, isReverse, keep, from: at === undefined ? at : sorted[at] } },
         all,
       );
-      expect(totals.best?.rows()).toEqual(
-        (isReverse ? sorted.slice(0, at).reverse() : sorted.slice(at)).slice(0, keep),
-      );
+      const first = (isReverse ? sorted.slice(0, at).reverse() : sorted.slice(at)).slice(0, keep);
+      for (const skipped of [0, keep >> 1, keep])
+        expect(runSteps(totals.best!.rows(skipped))).toEqual(first.slice(skipped));
       expect(totals.count).toBe(all.length);
     },
   );
@@ -79,4 +80,17 @@ test('the best groups are the first of a plain sort', async () => {
     expect(totals.groups([{ of: 'sum', at: 0, isDescending: true }], limit)).toEqual(wanted.slice(0, limit));
   });
   await fc.assert(property, seeded);
+});
+
+test('a deep page is encoded, merged and chosen in steps, and only its own rows are sorted', () => {
+  const rows = 10_000;
+  const spec = { ...countOnly, best: { orderBy: [{ path: 'n', isDescending: false }], isReverse: false, keep: rows } };
+  const [store, client] = [new Totals(spec), new Totals(spec)];
+  for (let at = 0; at < rows; at += 1) store.addDecoded(Buffer.from(`k${at}`), { n: (at * 7_919) % rows });
+  const stepsOf = (steps: Iterable<void>) => [...steps].length;
+  expect(stepsOf(store.encodeInSteps())).toBeGreaterThan(rows / 500);
+  expect(stepsOf(client.mergeInSteps(store.encode()))).toBeGreaterThan(rows / 500);
+  expect(stepsOf(client.best!.rows())).toBeGreaterThan(rows / 500);
+  expect(stepsOf(client.best!.rows(rows - 2))).toBe(0);
+  expect(runSteps(client.best!.rows(rows - 2)).map(({ fields }) => fields)).toEqual([[rows - 2], [rows - 1]]);
 });

@@ -204,6 +204,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
           pairs: countedPerPage,
         }));
         await this.#addRange(opened, selector, aggregation);
+        await aggregation.chooseGroups(opened.reader);
         return aggregation;
       },
       true,

@@ -16,7 +16,7 @@ import type { CollectionShape, StoredRange } from '../entries/collection-shape.t
 import { checkPathLength } from '../path-length.ts';
 import { Accumulation } from './accumulation.ts';
 import { groupOrderIn } from './order-by.ts';
-import { aggregateRange } from './selected-reads.ts';
+import { aggregateRange, inSlices } from './selected-reads.ts';
 import { conditionIn, type ValueShape, whereOption } from './where.ts';
 
 type TotalName = (typeof totalNames)[number];
@@ -45,6 +45,7 @@ export class Aggregation extends Accumulation {
   readonly #limit: number | undefined;
   /** The options that were given, and whether each was a list. */
   readonly #isList: ReadonlyMap<keyof Asked, boolean>;
+  #chosen: GroupTotals[] | undefined;
 
   /** @throws {TransactionError} with code `invalidArgument`. */
   constructor(shape: Shape, asked: object) {
@@ -76,13 +77,19 @@ export class Aggregation extends Accumulation {
   }
 
   /** Adds the entries of a range. */
-  addRange(reader: PairReader, range: StoredRange): Promise<void> {
-    return aggregateRange(reader, range, this);
+  async addRange(reader: PairReader, range: StoredRange): Promise<void> {
+    await aggregateRange(reader, range, this);
+    await this.chooseGroups(reader);
+  }
+
+  /** Comes after the last entry, so that `result` does not have to choose among many groups in one turn. */
+  async chooseGroups(reader: PairReader): Promise<void> {
+    this.#chosen = await inSlices(reader, this.totals.groupsInSteps(this.#order, this.#limit));
   }
 
   /** What `aggregate` resolves with. Its type follows from the options, and so is the caller's to name. */
   result<Result>(): Result {
-    const found = this.totals.groups(this.#order, this.#limit);
+    const found = this.#chosen ?? this.totals.groups(this.#order, this.#limit);
     const groups = this.#hasJsonValues ? found.map(withJsonNumbers) : found;
     if (!this.#hasRawValues) this.#refuseLargeSums(groups);
     const results = groups.map((group) => this.#resultOf(group));

@@ -4,7 +4,14 @@
 // the page by key. Without it the total is a count, and the offset a scan of keys, behind which an ordinary page begins.
 import { keyOfText, successorOf } from '@flotilla/region';
 import type { BytePair, PairReader } from '@flotilla/txn-client';
-import { type Condition, countOnly, rowWorkLimits, type SortedRow, type SortField } from '@flotilla/txn-format';
+import {
+  type BestRows,
+  type Condition,
+  countOnly,
+  rowWorkLimits,
+  type SortedRow,
+  type SortField,
+} from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import type { CursorScopes } from '../entries/cursor.ts';
@@ -13,7 +20,7 @@ import type { Page, PageOptions, Pager, PlacedPair } from '../entries/pager.ts';
 import { Accumulation } from './accumulation.ts';
 import type { ListingOptions } from './listing-calls.ts';
 import { sortFieldsIn } from './order-by.ts';
-import { aggregateRange, selectedRuns } from './selected-reads.ts';
+import { aggregateRange, inSlices, selectedRuns } from './selected-reads.ts';
 import { SortCursor } from './sort-cursor.ts';
 import { conditionIn, type Selector, type ValueShape } from './where.ts';
 
@@ -119,14 +126,15 @@ export class Listing<Value, Key> {
       const sorted = new Accumulation(this.#shape, { ...countOnly, best }, this.#where);
       await source.addTo(sorted);
       this.#total ??= sorted.totals.count;
-      const rows = sorted.totals.best?.rows() ?? [];
-      for (let at = skipped; at < rows.length; at += entriesPerRead) {
+      const found = sorted.totals.best as BestRows;
+      const rows = await inSlices(source.reader, found.rows(skipped));
+      for (let at = 0; at < rows.length; at += entriesPerRead) {
         const part = rows.slice(at, at + entriesPerRead);
         const pairs = await source.reader.readPairs(part.map(({ key }) => keyOfText(key)));
         for (const [place, pair] of pairs.entries())
           if (pair !== undefined) yield { ...pair, cursor: () => cursor.behind(part[place] as SortedRow) };
       }
-      if (rows.length < keep) return;
+      if (found.held.length < keep) return;
       from = cursor.placeBehind(rows.at(-1) as SortedRow);
     }
   }

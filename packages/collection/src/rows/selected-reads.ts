@@ -1,4 +1,5 @@
 // The scans and totals of a range of entries, in a snapshot or a transaction. What stores cannot do is done here.
+import { runSteps, type Steps } from '@flotilla/runtime';
 import type { BytePair, ByteRange, PairReader } from '@flotilla/txn-client';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { type GappedRange, stretchesOf } from '../entries/stretches.ts';
@@ -71,6 +72,11 @@ async function aggregateStretch(reader: PairReader, range: StoredRange, accumula
   if (accumulation.isForStores && reader.addRange !== undefined) return reader.addRange(range, accumulation.totals);
   for await (const run of reader.scanRuns(range, Number.POSITIVE_INFINITY))
     for (const pair of run) accumulation.add(pair);
+}
+
+/** Runs long work on what a reader has found. One without an event loop of its own runs it at once. */
+export async function inSlices<Result>(reader: PairReader, steps: Steps<Result>): Promise<Result> {
+  return reader.inSlices === undefined ? runSteps(steps) : await reader.inSlices(steps);
 }
 
 /** Adds the entries with these stored keys to some totals. All of them exist. */

@@ -27,7 +27,7 @@ export interface ChunkRows extends NameRange {
 }
 
 /** A chunk ends early once its keys and dictionaries are as large as this. */
-const maxChunkBytes = 512 * 1024;
+export const maxChunkBytes = 512 * 1024;
 /** A load ends once its chunks have so many such bytes, since the store's thread takes them from a worker in one turn. */
 const maxLoadBytes = 2 * 1024 * 1024;
 const firstSlots = 32;

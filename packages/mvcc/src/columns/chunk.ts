@@ -3,6 +3,7 @@ import { expiryOf, laterOf } from '@flotilla/txn-format';
 import { type ChunkRows, commonPrefixOf, keyOfName, type NameRange } from './chunk-rows.ts';
 import { bytesOfColumn, type Column, resizeColumn, resized, setCell, unusualCode } from './column.ts';
 import type { RowReader } from './column-source.ts';
+import { copyRows } from './row-copy.ts';
 
 /** A read of a chunk's range. */
 export interface ChunkRead extends NameRange {
@@ -23,6 +24,8 @@ export interface ChunkParts {
 
 /** What a key in a set or a map takes beside its text. */
 const bytesPerName = 80;
+/** What a row takes in the arrays of a chunk with one column of numbers. */
+const bytesPerSlot = 16;
 const lasting = Number.POSITIVE_INFINITY;
 
 /**
@@ -34,9 +37,9 @@ const lasting = Number.POSITIVE_INFINITY;
 export class Chunk implements NameRange {
   readonly from: string;
   readonly to: string;
-  readonly reader: RowReader;
+  #reader: RowReader;
   readonly #prefix: string;
-  readonly #columns: readonly Column[];
+  #columns: readonly Column[];
   readonly #changed = new Set<string>();
   /** The commits of the latest folded keys, so that a reader a little in the past still finds the chunk of use. */
   readonly #folded = new Map<string, bigint>();
@@ -52,12 +55,14 @@ export class Chunk implements NameRange {
   /** The slots that were ever used. That of a deleted row is not used again. */
   #slots: number;
   #nameBytes = 0;
+  /** At most so many bytes belong to deleted rows and to replaced values. */
+  #deadBytes = 0;
 
   /** `rows` were read at `version` for the sources of `reader`. The chunk is true at that timestamp alone until it has heard of their `unsettled` keys. */
   constructor(rows: ChunkRows, reader: RowReader, version: bigint) {
     this.from = rows.from;
     this.to = rows.to;
-    this.reader = reader;
+    this.#reader = reader;
     this.#prefix = commonPrefixOf(rows);
     this.#columns = rows.columns;
     this.#floor = version;
@@ -66,6 +71,37 @@ export class Chunk implements NameRange {
     this.#order = rows.order;
     this.#expiries = rows.expiries;
     this.#rows = this.#slots = rows.order.length;
+  }
+
+  /** A chunk with the live rows of a range, which these chunks cover in this order. They have the same columns, and stay as they are. */
+  static copyOf(chunks: readonly [Chunk, ...Chunk[]], range: NameRange): Chunk {
+    const [{ reader }] = chunks;
+    const parts = chunks.map((chunk) => ({
+      slots: chunk.#slotsIn(range),
+      nameAt: (slot: number) => chunk.nameAt(slot),
+      expiries: chunk.#expiries,
+      columns: reader.names.map((name) => chunk.column(name) as Column),
+    }));
+    const copy = new Chunk(
+      copyRows(range, parts),
+      reader,
+      chunks.map(({ floor }) => floor).reduce((one, other) => laterOf(one, other)),
+    );
+    const isWithin = (name: string) => range.from <= name && name < range.to;
+    for (const chunk of chunks) {
+      for (const name of chunk.#changed) if (isWithin(name)) copy.noteChanged(name);
+      for (const [name, commit] of chunk.#folded) {
+        if (!isWithin(name)) continue;
+        copy.#folded.set(name, commit);
+        copy.#nameBytes += bytesPerName + name.length;
+      }
+      copy.#newestFolded = laterOf(copy.#newestFolded, chunk.#newestFolded);
+    }
+    return copy;
+  }
+
+  get reader(): RowReader {
+    return this.#reader;
   }
 
   get floor(): bigint {
@@ -86,9 +122,28 @@ export class Chunk implements NameRange {
   }
 
   get bytes(): number {
-    let bytes = 2_048 + this.from.length + this.to.length + this.#keys.length + this.#nameBytes;
-    for (const column of this.#columns) bytes += bytesOfColumn(column);
-    return bytes + this.#keyEnds.byteLength + this.#order.byteLength + (this.#expiries?.byteLength ?? 0);
+    return this.#columns.reduce((sum, column) => sum + bytesOfColumn(column), this.keyBytes);
+  }
+
+  /** The memory of all but the columns. */
+  get keyBytes(): number {
+    const names = this.from.length + this.to.length + this.#keys.length + this.#nameBytes;
+    return 2_048 + names + this.#keyEnds.byteLength + this.#order.byteLength + (this.#expiries?.byteLength ?? 0);
+  }
+
+  /** Whether so much of the chunk may be dead that a copy is worth its cost. */
+  get isWasteful(): boolean {
+    return this.#deadBytes > 0 && 4 * this.#deadBytes > this.bytes;
+  }
+
+  bytesOf(name: string): number {
+    return bytesOfColumn(this.column(name) as Column);
+  }
+
+  /** A query has to ask again whether the chunk serves it after each wait. */
+  dropColumn(name: string): void {
+    this.#columns = this.#columns.toSpliced(this.#reader.names.indexOf(name), 1);
+    this.#reader = this.#reader.without(name);
   }
 
   column(name: string): Column | undefined {
@@ -116,6 +171,9 @@ export class Chunk implements NameRange {
     if (stored !== undefined)
       this.#setRow(isThere ? (this.#order[at] as number) : this.#insert(at, name), name, stored);
     else if (isThere) {
+      const slot = this.#order[at] as number;
+      this.#deadBytes += bytesPerSlot + name.length - this.#prefix.length;
+      for (const { codes, sizes } of this.#columns) this.#deadBytes += sizes[codes[slot] as number] as number;
       this.#order.copyWithin(at, at + 1, this.#rows);
       this.#rows -= 1;
     }
@@ -133,11 +191,12 @@ export class Chunk implements NameRange {
     }
   }
 
-  /** The first part of a range that lies in the chunk and has up to `rows` rows. The range begins in the chunk, in the direction of the scan. */
-  nextPartOf(range: NameRange, rows: number, isReverse: boolean): NameRange {
+  /** The first part of a range that lies in the chunk and has as many of its slots as `rowsOf` allows. The range begins in the chunk, in the direction of the scan. */
+  nextPartOf(range: NameRange, isReverse: boolean, rowsOf: (slots: Uint16Array) => number): NameRange {
     const [from, to] = [range.from, this.from, range.to, this.to].sort().slice(1, 3) as [string, string];
     assert(from < to && (isReverse ? to === range.to : from === range.from), 'a scan leaves out no key');
     const [first, end] = [this.#positionOf(from), this.#positionOf(to)];
+    const rows = rowsOf(this.#order.subarray(first, end));
     if (end - first <= rows) return { from, to };
     const edge = this.nameAt(this.#order[isReverse ? end - rows : first + rows] as number);
     return isReverse ? { from: edge, to } : { from, to: edge };
@@ -155,7 +214,7 @@ export class Chunk implements NameRange {
         if (commit > version && from <= name && name < to && !this.#changed.has(name)) others.push(name);
     }
     if (others.length > mostOthers) return undefined;
-    const all = this.#order.subarray(this.#positionOf(from), this.#positionOf(to));
+    const all = this.#slotsIn(read);
     const expiries = this.#expiriesUpTo(read.expiringUpToMs);
     const columns = read.columns.filter(({ hasUnusual }) => hasUnusual);
     if (others.length === 0 && expiries === undefined && columns.length === 0) return { slots: all, others };
@@ -184,6 +243,10 @@ export class Chunk implements NameRange {
     for (let at = 0; at < this.#rows; at += 1) first = Math.min(first, expiries[this.#order[at] as number] as number);
     this.#firstExpiry = first;
     return first <= timeMs ? expiries : undefined;
+  }
+
+  #slotsIn({ from, to }: NameRange): Uint16Array {
+    return this.#order.subarray(this.#positionOf(from), this.#positionOf(to));
   }
 
   #restAt(slot: number): string {
@@ -228,7 +291,11 @@ export class Chunk implements NameRange {
     if (this.#expiries !== undefined) this.#expiries[slot] = expiry;
     this.#firstExpiry = Math.min(this.#firstExpiry, expiry);
     const cells = this.reader.cellsOf(keyOfName(name), stored);
-    for (const [at, column] of this.#columns.entries()) setCell(column, slot, cells[at]);
+    for (const [at, column] of this.#columns.entries()) {
+      const old = column.codes[slot] as number;
+      setCell(column, slot, cells[at]);
+      if (column.codes[slot] !== old) this.#deadBytes += column.sizes[old] as number;
+    }
   }
 }
 

@@ -4,9 +4,11 @@ import { type Condition, fieldTestOf, type PathCondition, timeOfLimit } from '@f
 import type { Chunk } from './chunk.ts';
 import { type Column, dateCode, firstValueCode, numberCode } from './column.ts';
 import type { ColumnSource } from './column-source.ts';
+import { elementCellTestOf, looksIntoRecords, readingOf } from './element-cells.ts';
+import { comparisonsIn } from './inner-condition.ts';
 
-/** Has a query use a source. The function that it returns gives the source's column in a chunk. */
-export type UseColumn = (source: ColumnSource) => (chunk: Chunk) => Column;
+/** Has a query use a source, for so many comparisons of each field. The function that it returns gives the source's column in a chunk. */
+export type UseColumn = (source: ColumnSource, comparisons?: number) => (chunk: Chunk) => Column;
 
 /** The slots that meet a condition, in their order. None has an unusual cell. */
 export type ColumnFilter = (chunk: Chunk, slots: Uint16Array) => Uint16Array;
@@ -33,14 +35,16 @@ export function columnFilterOf(condition: Condition, use: UseColumn): ColumnFilt
       return (chunk, slots) => without(slots, filter(chunk, slots));
     }
     default: {
-      const columnIn = use(sourceOf(condition));
-      const test = fieldTestOf(condition);
+      const source = sourceOf(condition);
+      const columnIn = use(source, comparisonsIn(condition));
+      const test = source.type === 'elements' ? elementCellTestOf(condition) : fieldTestOf(condition);
       return (chunk, slots) => passing(columnIn(chunk), slots, test);
     }
   }
 }
 
 function sourceOf(condition: PathCondition): ColumnSource {
+  if (looksIntoRecords(condition)) return { type: 'elements', ...readingOf(condition) };
   const { op, path } = condition;
   const isLimit = op === 'gt' || op === 'gte' || op === 'lt' || op === 'lte';
   return { type: isLimit && timeOfLimit(condition.field) !== undefined ? 'time' : 'field', path };

@@ -5,9 +5,8 @@ import { type Column, withUnusualCells } from './column.ts';
 import { type ColumnFilter, columnFilterOf, type UseColumn } from './column-filter.ts';
 import { type ColumnSource, nameOfSource } from './column-source.ts';
 import { type ColumnAdder, columnAdderOf } from './column-totals.ts';
+import { fieldsInArrayOf } from './held-value.ts';
 
-/** The cells that a query works on without a look at the clock. The slowest tests take half a microsecond for one. */
-const cellsPerStep = 12_288;
 /** A chunk that is made again keeps the columns of earlier queries, up to this number. */
 const maxKeptColumns = 16;
 
@@ -18,26 +17,43 @@ export class ColumnQuery {
   readonly filter: ColumnFilter;
   /** `undefined` for a query that returns the matching pairs. */
   readonly add: ColumnAdder | undefined;
-  readonly rowsPerStep: number;
+  /** How often the query looks at each field of a column, by the column's name. */
+  readonly #looks = new Map<string, number>();
   /** The names of the fields by which the query groups. */
   readonly #grouped: readonly string[];
 
   constructor({ totals, where }: PushdownSelection) {
-    let uses = 0;
-    const use: UseColumn = (source) => {
+    const use: UseColumn = (source, comparisons = 1) => {
       const name = nameOfSource(source);
       this.sources.set(name, source);
-      uses += 1;
+      this.#looks.set(name, comparisons + (this.#looks.get(name) ?? 0));
       return (chunk) => columnOf(chunk, name);
     };
     this.filter = where === undefined ? (_chunk, slots) => slots : columnFilterOf(where, use);
     // Even a condition without a path fails for a value that cannot be decoded, which only a column of values tells.
-    if (where !== undefined && uses === 0) use({ type: 'field', path: '' });
+    if (where !== undefined && this.sources.size === 0) use({ type: 'field', path: '' });
     this.add = totals && columnAdderOf(totals, use);
     this.#grouped = (totals?.spec.groupBy ?? []).flatMap(({ by, of }) =>
       by === 'value' && typeof of === 'string' ? nameOfSource({ type: 'field', path: of }) : [],
     );
-    this.rowsPerStep = Math.ceil(cellsPerStep / Math.max(1, uses));
+  }
+
+  /** How many of these rows, from the first on or in reverse from the last, take about so many looks at a field. At least one. */
+  rowsWithin(mostLooks: number, chunk: Chunk, slots: Uint16Array, isReverse: boolean): number {
+    const uses = Array.from(this.#looks, ([name, looks]) => ({ column: columnOf(chunk, name), looks }));
+    const looksPerRow = uses.reduce((sum, { looks }) => sum + looks, 0) || 1;
+    const withArrays = uses.filter(({ column }) => column.arrayFields > 0);
+    if (withArrays.length === 0) return Math.ceil(mostLooks / looksPerRow);
+    const looksInArrays = withArrays.reduce((sum, { column, looks }) => sum + looks * column.arrayFields, 0);
+    if (looksPerRow * slots.length + looksInArrays <= mostLooks) return slots.length;
+    let rows = 0;
+    for (let left = mostLooks; left > 0 && rows < slots.length; rows += 1) {
+      const slot = slots[isReverse ? slots.length - 1 - rows : rows] as number;
+      left -= looksPerRow;
+      for (const { column, looks } of withArrays)
+        left -= looks * Math.max(0, fieldsInArrayOf(column.sizes[column.codes[slot] as number] as number) - 1);
+    }
+    return Math.max(1, rows);
   }
 
   isServedBy(chunk: Chunk): boolean {

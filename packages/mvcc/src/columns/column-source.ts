@@ -12,11 +12,14 @@ import {
   valueReaders,
 } from '@flotilla/txn-format';
 import { unusual } from './column.ts';
+import { elementCellReaderOf, type Reading } from './element-cells.ts';
 
 /** Plain data, so that a worker can be given one. */
 export type ColumnSource =
   /** What a path reaches. A `time` has a Date wherever that compares with times as the field does, which spares each query the parsing. */
   | { readonly type: 'field' | 'time'; readonly path: string }
+  /** The fields that a `has` or a `record` reads in the elements at a path. */
+  | ({ readonly type: 'elements' } & Reading)
   /** The group of an entry, such as its day. */
   | { readonly type: 'group'; readonly grouping: Grouping };
 
@@ -28,6 +31,7 @@ const maxGroupReaders = 16;
 
 /** A text that only equal sources share. */
 export function nameOfSource(source: ColumnSource): string {
+  if (source.type === 'elements') return JSON.stringify(source);
   return source.type === 'group' ? JSON.stringify(source.grouping) : `${source.type} ${source.path}`;
 }
 
@@ -38,6 +42,7 @@ export class RowReader {
   /** Whether a cell needs more of an entry than its key. */
   readonly needsValues: boolean;
   readonly #readers: readonly CellReader[];
+  readonly #narrower = new Map<string, RowReader>();
   #rowFieldsOf: ((rowKey: Uint8Array) => unknown[]) | undefined;
 
   constructor(sources: readonly ColumnSource[]) {
@@ -45,6 +50,12 @@ export class RowReader {
     this.names = sources.map(nameOfSource);
     this.#readers = sources.map(cellReaderOf);
     this.needsValues = sources.some((source) => source.type !== 'group' || typeof source.grouping.of === 'string');
+  }
+
+  /** The reader of all other sources, which the chunks of this reader share. */
+  without(name: string): RowReader {
+    const at = this.names.indexOf(name);
+    return this.#narrower.getOrInsertComputed(name, () => new RowReader(this.sources.toSpliced(at, 1)));
   }
 
   cellsOf(key: Uint8Array, stored: Uint8Array): unknown[] {
@@ -82,8 +93,8 @@ function cellReaderOf(source: ColumnSource): CellReader {
       };
     });
   }
-  const read = valueReaders(source.path);
-  return source.type === 'field' ? (_key, value) => read(value) : (_key, value) => asDate(read(value));
+  const read = source.type === 'elements' ? elementCellReaderOf(source) : valueReaders(source.path);
+  return source.type !== 'time' ? (_key, value) => read(value) : (_key, value) => asDate(read(value));
 }
 
 function asDate(found: unknown): unknown {

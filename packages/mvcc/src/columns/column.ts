@@ -1,6 +1,7 @@
 // The cells of one field in one chunk, by the slots of their rows. Numbers and Dates lie in a typed array, and all else in a dictionary.
 import { types } from 'node:util';
 import { assert } from '@flotilla/runtime';
+import { bytesOfHeld, fieldsInArrayOf, heldValueOf } from './held-value.ts';
 
 /** Plain data, so that a worker can hand a column over. */
 export interface Column {
@@ -9,7 +10,11 @@ export interface Column {
   /** Missing until a cell is a number or a Date. */
   numbers: Float64Array | undefined;
   readonly values: unknown[];
+  /** The bytes of each of the `values`. */
+  readonly sizes: number[];
   valueBytes: number;
+  /** About the number of fields in those `values` that are arrays. No two rows share an array. */
+  arrayFields: number;
   /** Whether a cell may have the code `unusual`. */
   hasUnusual: boolean;
 }
@@ -27,13 +32,17 @@ export const firstValueCode = 3;
 export const unusual: unique symbol = Symbol('unusual');
 
 const maxCellBytes = 2_048;
+/** A place in `values` and one in `sizes`. V8 lets an array grow by half. */
+const bytesPerCode = 24;
 /** A changed row looks for its value only in a dictionary up to this size. A larger one has few repetitions anyway. */
 const maxSearchedValues = 512;
 
 /** A column with room for so many cells, none of which is set. */
 export function emptyColumn(slots: number): Column {
   const values = Array.from<unknown>({ length: firstValueCode });
-  return { codes: new Uint16Array(slots), numbers: undefined, values, valueBytes: 0, hasUnusual: false };
+  const sizes = values.map(() => 0);
+  const codes = new Uint16Array(slots);
+  return { codes, numbers: undefined, values, sizes, valueBytes: 0, arrayFields: 0, hasUnusual: false };
 }
 
 /** `known` has the codes of the dictionary's values while a chunk is built. */
@@ -61,6 +70,30 @@ export function withUnusualCells(column: Column, isUnusual: (value: unknown) => 
   return { ...column, hasUnusual: true, codes: codes.map((code) => (isUnusual(values[code]) ? unusualCode : code)) };
 }
 
+/** Copies the cells of some slots to the slots from `start` on. With `known`, a value that the dictionary has already is not added again. */
+export function copyCells(
+  from: Column,
+  slots: Uint16Array,
+  into: Column,
+  start: number,
+  known?: Map<unknown, number>,
+): void {
+  const newCodes = new Uint16Array(from.values.length);
+  for (let at = 0; at < slots.length; at += 1) {
+    const slot = slots[at] as number;
+    const code = from.codes[slot] as number;
+    if (code === unusualCode) into.hasUnusual = true;
+    else if (code < firstValueCode) {
+      into.numbers ??= new Float64Array(into.codes.length);
+      into.numbers[start + at] = (from.numbers as Float64Array)[slot] as number;
+    } else if (newCodes[code] === 0) {
+      const value = from.values[code];
+      newCodes[code] = known?.get(value) ?? addValue(into, value, from.sizes[code] as number, known);
+    }
+    into.codes[start + at] = code < firstValueCode ? code : (newCodes[code] as number);
+  }
+}
+
 /** Gives a column room for exactly so many cells. */
 export function resizeColumn(column: Column, slots: number): void {
   column.codes = resized(column.codes, new Uint16Array(slots));
@@ -73,41 +106,41 @@ export function resized<Cells extends Uint16Array | Uint32Array | Float64Array>(
   return into;
 }
 
-/** About the memory that a column takes. */
+/** The memory that a column takes. The constant is for its objects, and for its place in the budget. */
 export function bytesOfColumn({ codes, numbers, valueBytes }: Column): number {
-  return 512 + codes.byteLength + (numbers?.byteLength ?? 0) + valueBytes;
+  return 1_024 + codes.byteLength + (numbers?.byteLength ?? 0) + valueBytes;
 }
 
 function codeIn(column: Column, cell: unknown, known: Map<unknown, number> | undefined): number {
-  const { values } = column;
-  const isSearched = known === undefined && values.length <= maxSearchedValues;
-  const code = isSearched ? values.indexOf(cell, firstValueCode) : (known?.get(cell) ?? -1);
-  if (code >= 0) return code;
-  const bytes = heapBytesOf(cell, maxCellBytes);
+  if (typeof cell !== 'object') {
+    const code = knownCodeOf(column, cell, known);
+    if (code !== undefined) return code;
+  }
+  const bytes = bytesOfHeld(cell, maxCellBytes);
   if (bytes > maxCellBytes) {
     column.hasUnusual = true;
     return unusualCode;
   }
-  assert(values.length <= 0xff_ff, 'a chunk is made again before its dictionary outgrows the codes');
-  known?.set(cell, values.length);
-  column.valueBytes += bytes;
-  return values.push(cell) - 1;
+  const held = heldValueOf(cell);
+  // Of all objects, only those that take no memory of their own can be in the dictionary already.
+  if (typeof cell === 'object' && bytes > 0) return addValue(column, held, bytes, undefined);
+  return (
+    (typeof cell === 'object' ? knownCodeOf(column, held, known) : undefined) ?? addValue(column, held, bytes, known)
+  );
 }
 
-/** About what V8 needs for a value and a reference to it. More than `room` for what would not reach another thread unchanged. */
-function heapBytesOf(value: unknown, room: number): number {
-  if (typeof value === 'string') return 32 + (Buffer.byteLength(value) === value.length ? 1 : 2) * value.length;
-  if (typeof value === 'bigint') return 32 + value.toString(16).length;
-  if (typeof value === 'symbol' || room < 0) return Number.POSITIVE_INFINITY;
-  if (typeof value !== 'object' || value === null) return 24;
-  if (types.isDate(value)) return 104;
-  if (types.isUint8Array(value)) return 208 + value.buffer.byteLength;
-  const isList = Array.isArray(value) || types.isSet(value);
-  if (!isList && Object.prototype.toString.call(value) !== '[object Object]') return Number.POSITIVE_INFINITY;
-  let bytes = 64;
-  for (const inner of isList ? value : Object.entries(value).flat()) {
-    bytes += heapBytesOf(inner, room - bytes);
-    if (bytes > room) break;
-  }
-  return bytes;
+function knownCodeOf({ values }: Column, value: unknown, known: Map<unknown, number> | undefined): number | undefined {
+  if (known !== undefined || values.length > maxSearchedValues) return known?.get(value);
+  const code = values.indexOf(value, firstValueCode);
+  return code < 0 ? undefined : code;
+}
+
+function addValue(column: Column, value: unknown, bytes: number, known: Map<unknown, number> | undefined): number {
+  const { sizes, values } = column;
+  assert(values.length <= 0xff_ff, 'a chunk is made again before its dictionary outgrows the codes');
+  known?.set(value, values.length);
+  column.valueBytes += bytesPerCode + bytes;
+  if (Array.isArray(value)) column.arrayFields += fieldsInArrayOf(bytes);
+  sizes.push(bytes);
+  return values.push(value) - 1;
 }

@@ -2,14 +2,14 @@ import { assert, firstWhere } from '@flotilla/runtime';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
 import type { EntryEvent } from '../records/record-changes.ts';
-import type { Chunk } from './chunk.ts';
-import type { NameRange } from './chunk-rows.ts';
-import type { ColumnBudget } from './column-budget.ts';
+import { Chunk } from './chunk.ts';
+import { maxChunkBytes, type NameRange } from './chunk-rows.ts';
+import type { Claim, ColumnBudget } from './column-budget.ts';
 
 /** Follows the writes to a range while its rows are read from a snapshot that is taken after the load has begun. */
 export interface ChunkLoad {
   /** Keeps a chunk of those rows if it is worth its memory. `unsettled` are the keys of `ChunkRows`. */
-  offer(chunk: Chunk, unsettled: readonly string[], owner: string): void;
+  offer(chunk: Chunk, unsettled: readonly string[], claim: Claim): void;
   end(): void;
 }
 
@@ -69,6 +69,39 @@ export class RegionColumns {
     else this.budget.noteResized(chunk);
   }
 
+  /**
+   * Puts a copy in the place of a kept chunk that has many dead bytes, or that is small enough to be one with its neighbours. The copy serves
+   * the snapshot `version` if the chunk does. Returns whether it has done so.
+   */
+  compact(chunk: Chunk, version: bigint): boolean {
+    if (!this.budget.has(chunk)) return false;
+    const chunks = this.#chunks;
+    const { changedKeysPerChunk, rowsPerChunk } = this.#limits;
+    const { names } = chunk.reader;
+    const sum = { rows: chunk.rows, bytes: chunk.bytes, changed: chunk.changed.size };
+    const joins = (other: Chunk): boolean => {
+      if (sum.rows + other.rows > rowsPerChunk || sum.bytes + other.bytes > maxChunkBytes) return false;
+      if (sum.changed + other.changed.size > changedKeysPerChunk || other.floor > version) return false;
+      if (other.reader.names.length !== names.length || !names.every((name) => other.column(name))) return false;
+      sum.rows += other.rows;
+      sum.bytes += other.bytes;
+      sum.changed += other.changed.size;
+      return true;
+    };
+    let first = this.#positionOf(chunk.from);
+    let last = first;
+    const isJoined = (lower: number, other: Chunk | undefined) =>
+      other !== undefined && chunks[lower]?.to === chunks[lower + 1]?.from && joins(other);
+    while (isJoined(first - 1, chunks[first - 1])) first -= 1;
+    while (isJoined(last, chunks[last + 1])) last += 1;
+    if (first === last && !chunk.isWasteful) return false;
+    const parts = chunks.slice(first, last + 1) as [Chunk, ...Chunk[]];
+    const copy = Chunk.copyOf(parts, { from: parts[0].from, to: (chunks[last] as Chunk).to });
+    for (const part of parts) if (part !== chunk) this.#drop(part);
+    this.#replace(chunk, copy);
+    return true;
+  }
+
   /** The range may reach beyond the region, and the latches are those of the whole store. */
   beginLoad({ from, to }: NameRange, isInRegion: (name: string) => boolean): ChunkLoad {
     // A write that was proposed earlier holds its latches until every later snapshot shows it.
@@ -76,7 +109,7 @@ export class RegionColumns {
     const load = { from, to, changed: new Set(underWay) };
     if (!this.#isClosed) this.#loads.add(load);
     return {
-      offer: (chunk, unsettled, owner) => {
+      offer: (chunk, unsettled, claim) => {
         if (!this.#loads.has(load) || !this.#isWorthKeeping(chunk)) return;
         const changed = [
           ...unsettled,
@@ -84,7 +117,7 @@ export class RegionColumns {
         ];
         if (changed.length > this.#limits.changedKeysPerChunk) return;
         for (const name of changed) chunk.noteChanged(name);
-        this.#keep(chunk, owner);
+        this.#keep(chunk, claim);
       },
       end: () => this.#loads.delete(load),
     };
@@ -115,12 +148,36 @@ export class RegionColumns {
     );
   }
 
-  #keep(chunk: Chunk, owner: string): void {
-    for (const replaced of [...this.within(chunk)]) this.#drop(replaced);
-    if (!this.budget.add(chunk, owner, () => this.#drop(chunk))) return;
+  /** The chunks in its range give way only if it is admitted, and keep their rows outside that range. */
+  #keep(chunk: Chunk, claim: Claim): void {
+    while (!this.budget.makeRoom(claim, chunk.bytes)) {
+      // The columns of earlier queries must not keep out smaller ones.
+      const [largest] = chunk.reader.names.toSorted((one, other) => chunk.bytesOf(other) - chunk.bytesOf(one));
+      if (largest === undefined || claim.columns.includes(largest)) return;
+      chunk.dropColumn(largest);
+    }
+    for (const old of [...this.within(chunk)]) {
+      const [rest, further] = [
+        { from: old.from, to: chunk.from },
+        { from: chunk.to, to: old.to },
+      ].flatMap((range) => (range.from < range.to ? Chunk.copyOf([old], range) : []));
+      if (rest === undefined) this.#drop(old);
+      else this.#replace(old, rest);
+      if (further !== undefined) this.#insert(further, claim);
+    }
+    this.#insert(chunk, claim);
+  }
+
+  #insert(chunk: Chunk, { owner }: Claim): void {
     const at = this.#positionOf(chunk.from);
     assert((this.#chunks[at]?.from ?? chunk.to) >= chunk.to, 'chunks do not overlap');
     this.#chunks.splice(at, 0, chunk);
+    this.budget.add(chunk, owner, (evicted) => this.#drop(evicted));
+  }
+
+  #replace(chunk: Chunk, copy: Chunk): void {
+    this.#chunks[this.#positionOf(chunk.from)] = copy;
+    this.budget.handOver(chunk, copy);
   }
 
   #drop(chunk: Chunk): void {

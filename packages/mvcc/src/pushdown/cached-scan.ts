@@ -5,10 +5,11 @@
 // Where the cache cannot go on, the request ends at the last key that it has passed. If it has passed none, it takes the row path.
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isEntryKey, keyText, reservedStart } from '@flotilla/region';
-import { firstWhere, nextTurn } from '@flotilla/runtime';
+import { firstWhere, TimeSlice } from '@flotilla/runtime';
 import { maxTimestamp, type PushdownSelection } from '@flotilla/txn-format';
 import { Chunk } from '../columns/chunk.ts';
 import { edgeBehind, keyOfName, type NameRange } from '../columns/chunk-rows.ts';
+import type { Claim } from '../columns/column-budget.ts';
 import { ColumnQuery } from '../columns/column-query.ts';
 import { RowReader } from '../columns/column-source.ts';
 import type { LoadAdvice } from '../columns/load-advice.ts';
@@ -20,6 +21,7 @@ import { distinctKeys } from '../request-scope.ts';
 import { readFarBack, readKey, snapshotRefusal } from '../steps/read.ts';
 import { isExpiredBy, type Scanned, type ViewScan } from '../view-scan.ts';
 import { foldKey } from './changed-rows.ts';
+import { PacedSelection } from './paced-selection.ts';
 import {
   type EncodedOrder,
   type RangeWork,
@@ -47,6 +49,8 @@ const rowsPerKeyRead = 4;
 const fewKeys = 32;
 /** The pairs for which a load's first page is sized. It returns none but those of locks. */
 const loadLimit = 1_024;
+/** The looks at a field that a step takes without a look at the clock. Some comparisons take microseconds, so the steps of a condition grow while they are quick. */
+const looksPerStep = { least: 1_024, most: 32_768 };
 const noBytes = new Uint8Array(0);
 const { create } = kvrpcpb.ScanResponse;
 
@@ -91,7 +95,9 @@ function ownerOf({ endKey, startKey }: kvrpcpb.ScanRequest): string | undefined 
 class CachedScan {
   readonly #scan: ViewScan;
   readonly #help: CachedScanHelp;
-  readonly #owner: string;
+  readonly #claim: Claim;
+  readonly #slice: TimeSlice;
+  readonly #paced: PacedSelection;
   readonly #memory: LeaderMemory;
   readonly #selection: PushdownSelection;
   readonly #query: ColumnQuery;
@@ -107,7 +113,7 @@ class CachedScan {
   #rest: NameRange;
   /** Invariant: no key lies between this one and `#rest` at the scan's timestamp. */
   #lastName: string | undefined;
-  #sliceEndsMs = 0;
+  #looksPerStep: number;
   #pairBytes = 0;
   #locks = 0;
   #cachedRows = 0;
@@ -118,11 +124,14 @@ class CachedScan {
     const { request, steps, view } = scan;
     this.#scan = scan;
     this.#help = help;
-    this.#owner = owner;
     this.#memory = steps.knowledge.memory(view);
     this.#selection = selectionOf(help.order);
     this.#query = new ColumnQuery(this.#selection);
-    this.#kind = [owner, this.#selection.returnsPairs, ...this.#query.sources.keys()].join('\n');
+    this.#claim = { owner, columns: [...this.#query.sources.keys()] };
+    this.#slice = new TimeSlice(steps.runtime, scan.limits.cachedSliceMs);
+    this.#paced = new PacedSelection(this.#selection, this.#slice);
+    this.#looksPerStep = this.#selection.where === undefined ? looksPerStep.most : looksPerStep.least;
+    this.#kind = [owner, this.#selection.returnsPairs, ...this.#claim.columns].join('\n');
     this.#rest = { from: keyText(request.startKey), to: keyText(request.endKey) };
   }
 
@@ -130,7 +139,6 @@ class CachedScan {
     const { expired, limits, steps } = this.#scan;
     const untilMs = this.#nowMs() + limits.scanMs;
     this.#view();
-    this.#beginSlice();
     let resumeKey: Uint8Array = noBytes;
     while (this.#rest.from < this.#rest.to && resumeKey.length === 0) {
       const mayEnd = this.#lastName !== undefined && this.#loaded.length === 0;
@@ -138,7 +146,7 @@ class CachedScan {
         if (this.#lastName === undefined && this.#locks === 0) return this.#readRows();
         resumeKey = keyOfName(this.#lastName ?? this.#rest.from);
       } else if (this.#stop !== undefined && this.#loaded.length === 0) resumeKey = this.#stop.resumeKey;
-      if (this.#nowMs() >= this.#sliceEndsMs) await this.#yield();
+      if (this.#slice.isOver) await this.#slice.pause();
     }
     // A client of release 0.9 goes on after any full page, and without this key it would do so within what the totals have counted.
     if (resumeKey.length === 0 && this.#isPageFull) resumeKey = keyOfName(this.#lastName ?? '');
@@ -148,7 +156,7 @@ class CachedScan {
     this.#view().meter?.notePassed?.(0, cached / 100);
     this.#selection.examined += cached + this.#loadedRows;
     const middleKey = resumeKey === this.#stop?.resumeKey ? this.#stop.middleKey : undefined;
-    return { ...responseOf(this.#selection, this.#pairs, resumeKey), cached, ...(middleKey && { middleKey }) };
+    return { ...(await responseOf(this.#paced, this.#pairs, resumeKey)), cached, ...(middleKey && { middleKey }) };
   }
 
   /** Whether the request has to end. That is never so before a key or a lock has been passed. */
@@ -180,8 +188,8 @@ class CachedScan {
     const [loaded] = this.#loaded;
     if (loaded !== undefined) {
       const isServed = await this.#serve(loaded, true);
-      if (!isServed) this.#help.advice.note(this.#kind, 'useless');
-      else if (loaded.to <= this.#rest.from || loaded.from >= this.#rest.to) this.#loaded.shift();
+      if (isServed && (loaded.to <= this.#rest.from || loaded.from >= this.#rest.to)) this.#loaded.shift();
+      if (!isServed && this.#query.isServedBy(loaded)) this.#help.advice.note(this.#kind, 'useless');
       return isServed;
     }
     const { from, to } = this.#rest;
@@ -208,8 +216,7 @@ class CachedScan {
     // A search may end at its first rows, and has to read its matches anyway.
     const isAdvised =
       this.#query.add === undefined ? advice.of(this.#kind) === 'sparse' : advice.of(this.#kind) !== 'useless';
-    const hasRoom = replaced.length > 0 || columns.budget.hasRoomFor(this.#owner);
-    if (!isAdvised || !hasRoom || this.#loadedRows >= limits.keysPerScan) return false;
+    if (!isAdvised || this.#loadedRows >= limits.keysPerScan || !columns.budget.hasRoomFor(this.#claim)) return false;
     const sources = this.#query.sourcesBeside(replaced);
     const scope = this.#scan.steps.scopeOf(this.#view());
     const load = columns.beginLoad(gap, (name) => scope.holdsKey(keyOfName(name)));
@@ -218,11 +225,11 @@ class CachedScan {
       const scan = { ...this.#scan, view: this.#view(), request: part, expired: this.#expired };
       const answer = await read(scan, { sources, wantsMiddle: order.wantsMiddle });
       if (answer.chunks === undefined) throw new Refused(answer);
-      this.#beginSlice();
+      this.#slice.begin();
       const reader = new RowReader(sources);
       this.#loaded = answer.chunks.map((rows) => {
         const chunk = new Chunk(rows, reader, request.version);
-        load.offer(chunk, rows.unsettled, this.#owner);
+        load.offer(chunk, rows.unsettled, this.#claim);
         return chunk;
       });
       // A chunk that is not kept knows nothing of these locks.
@@ -238,14 +245,20 @@ class CachedScan {
   async #serve(chunk: Chunk, isJustLoaded: boolean): Promise<boolean> {
     const { expiredUpToMs, limits, request } = this.#scan;
     const { reverse, version } = request;
-    const { budget } = this.#memory.columns;
+    const { columns } = this.#memory;
     const query = this.#query;
-    if (version < chunk.floor) return false;
-    const part = chunk.nextPartOf(this.#rest, query.rowsPerStep, reverse);
+    // Another query may have evicted a column during any wait.
+    const isOfUse = () => version >= chunk.floor && query.isServedBy(chunk);
+    if (!isOfUse()) return false;
+    const part = chunk.nextPartOf(this.#rest, reverse, (all) =>
+      query.rowsWithin(this.#looksPerStep, chunk, all, reverse),
+    );
     // Once it has been dropped, a chunk hears of no write. Those that it misses commit after this scan's timestamp.
     await this.#fold(chunk, part);
-    if (version < chunk.floor) return false;
-    budget.noteUsed(chunk);
+    if (!isOfUse()) return false;
+    columns.budget.noteUsed(chunk, this.#claim);
+    // The next step takes the copy.
+    if (!isJustLoaded && columns.compact(chunk, version)) return true;
     const { returnsExpiring } = this.#selection;
     const room = request.limit - (this.#pairs.length - this.#locks);
     const expiringUpToMs = returnsExpiring ? Number.MAX_VALUE : expiredUpToMs;
@@ -254,7 +267,9 @@ class CachedScan {
     const divided = chunk.divide({ ...part, version, expiringUpToMs, columns: query.columnsIn(chunk) }, mostOthers);
     if (divided === undefined) return false;
     const { others, slots } = divided;
+    const beganMs = this.#nowMs();
     const matches = query.filter(chunk, slots);
+    this.#fitStep(this.#nowMs() - beganMs);
     const isDense = Math.min(matches.length, room) > fewKeys && matches.length * rowsPerKeyRead > slots.length;
     if (query.add === undefined && isDense) return false;
     const edgeSlot = slots.at(reverse ? 0 : -1);
@@ -275,11 +290,18 @@ class CachedScan {
     return true;
   }
 
+  /** Makes the condition of the next step take about a slice. */
+  #fitStep(tookMs: number): void {
+    const fitting =
+      tookMs > 0 ? (this.#looksPerStep * this.#scan.limits.cachedSliceMs) / tookMs : Number.POSITIVE_INFINITY;
+    this.#looksPerStep = Math.max(looksPerStep.least, Math.min(fitting, 4 * this.#looksPerStep, looksPerStep.most));
+  }
+
   async #fold(chunk: Chunk, { from, to }: NameRange): Promise<void> {
     const { budget } = this.#memory.columns;
     for (const name of [...chunk.changed]) {
       if (name < from || name >= to) continue;
-      if (this.#nowMs() >= this.#sliceEndsMs) await this.#yield();
+      if (this.#slice.isOver) await this.#slice.pause();
       if (!budget.has(chunk)) return;
       if (chunk.changed.has(name)) foldKey(chunk, name, this.#scan.request.version, this.#scan.steps, this.#view());
     }
@@ -290,7 +312,7 @@ class CachedScan {
     const { context, expiredUpToMs, request, steps } = this.#scan;
     const { keysOnly, passLocks, version } = request;
     for (const name of names) {
-      if (this.#nowMs() >= this.#sliceEndsMs) await this.#yield();
+      if (this.#slice.isOver) await this.#slice.pause();
       const key = keyOfName(name);
       const get = kvrpcpb.GetRequest.create({ key, version, passLocks });
       let found = readKey(get, steps.scopeOf(this.#view()), name);
@@ -304,8 +326,12 @@ class CachedScan {
       if (error !== undefined) this.#addPair(kvrpcpb.KvPair.create({ key, error }));
       else if (notFound) continue;
       else if (isExpiredBy(key, value, expiredUpToMs)) this.#expired.push(key);
-      else if (this.#selection.takes(key, value))
-        this.#addPair(kvrpcpb.KvPair.create({ key, value: keysOnly ? noBytes : value, commitTs, startTs }));
+      else {
+        const preparing = this.#paced.prepare(key, value);
+        if (preparing !== undefined) await preparing;
+        if (this.#paced.takes(key, value))
+          this.#addPair(kvrpcpb.KvPair.create({ key, value: keysOnly ? noBytes : value, commitTs, startTs }));
+      }
       if (this.#query.add === undefined && this.#isPageFull) return name;
     }
     return undefined;
@@ -319,15 +345,6 @@ class CachedScan {
 
   #pass(edge: string): void {
     this.#rest = this.#scan.request.reverse ? { ...this.#rest, to: edge } : { ...this.#rest, from: edge };
-  }
-
-  async #yield(): Promise<void> {
-    await nextTurn(this.#scan.steps.runtime.timers);
-    this.#beginSlice();
-  }
-
-  #beginSlice(): void {
-    this.#sliceEndsMs = this.#nowMs() + this.#scan.limits.cachedSliceMs;
   }
 
   /** The region as it is now. The scan goes on only under the same leader, and while nothing that it sees may have been collected. */

@@ -1,6 +1,7 @@
 // Reads a range into chunks, on whichever thread. It is the walk of any scan, with its locks, expiries and limits.
 import { type kvrpcpb, resumeKeyOf } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
+import type { TimeSlice } from '@flotilla/runtime';
 import { ChunkBuilder, type ChunkRows, edgeBehind } from '../columns/chunk-rows.ts';
 import type { ColumnSource } from '../columns/column-source.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
@@ -19,6 +20,7 @@ export async function loadChunks(
   request: kvrpcpb.ScanRequest,
   help: ScanHelp,
   sources: readonly ColumnSource[],
+  slice: TimeSlice | undefined,
 ): Promise<Scanned<LoadResults>> {
   const { endKey, reverse, startKey, version } = request;
   const [near, far] = reverse ? [endKey, startKey] : [startKey, endKey];
@@ -31,6 +33,7 @@ export async function loadChunks(
     notePassed({ key, lock, newestCommit }) {
       if (lock !== undefined || newestCommit === undefined || newestCommit > version) builder.addUnsettled(key);
     },
+    prepare: () => (builder.needsValues && slice?.isOver ? slice.pause() : undefined),
     takes(key, stored) {
       builder.addRow(key, stored);
       return false;

@@ -2,7 +2,7 @@
 import { dataRanges, type Engine } from '@flotilla/engine';
 import type { kvrpcpb } from '@flotilla/protocol';
 import { type KeyRange, keyText } from '@flotilla/region';
-import type { Clock } from '@flotilla/runtime';
+import type { Clock, TimeSlice } from '@flotilla/runtime';
 import type { TransactionLimits } from '../limits.ts';
 import { type TombstoneRun, TombstoneRuns } from '../memory/tombstone-runs.ts';
 import { recordsOf } from '../records/engine-records.ts';
@@ -36,8 +36,13 @@ export interface PushdownResult {
   readonly bytes: number;
 }
 
-/** Runs a task on a snapshot of its own. */
-export async function runPushdownTask(engine: Engine, task: PushdownTask, clock: Clock): Promise<PushdownResult> {
+/** Runs a task on a snapshot of its own. A worker in line has a `slice`. */
+export async function runPushdownTask(
+  engine: Engine,
+  task: PushdownTask,
+  clock: Clock,
+  slice?: TimeSlice,
+): Promise<PushdownResult> {
   const { expiredUpToMs, hasHistoryFamily, limits, mostExpired, order, region, request } = task;
   const found = { expired: [] as Uint8Array[], runs: [] as TombstoneRun[], keys: 0, bytes: 0 };
   const locked = task.locked && new Set(task.locked);
@@ -55,7 +60,7 @@ export async function runPushdownTask(engine: Engine, task: PushdownTask, clock:
   const { end, start } = rangeWithin(region, request.startKey, request.endKey);
   const snapshot = recordsOf(engine.snapshot(dataRanges(start, end)), region);
   try {
-    const response = await scanWithPushdown(snapshot, request, help, order);
+    const response = await scanWithPushdown(snapshot, request, help, order, slice);
     return { ...found, response };
   } finally {
     await snapshot.close();

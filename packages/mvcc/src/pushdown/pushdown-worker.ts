@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { spawnThreadWorker, type TaskWorker } from '@flotilla/actor';
 import type { Engine } from '@flotilla/engine';
-import { nextTurn, type Runtime } from '@flotilla/runtime';
+import { nextTurn, type Runtime, TimeSlice } from '@flotilla/runtime';
 import type { PushdownThreadData } from './entry.ts';
 import { type PushdownResult, type PushdownTask, runPushdownTask } from './pushdown-task.ts';
 
@@ -33,8 +33,9 @@ export function openPushdownWorker(place: 'inline' | 'thread', engine: Engine, r
     isUsable: true,
     async run(task, isWanted) {
       await nextTurn(runtime.timers);
+      const slice = new TimeSlice(runtime, task.limits.cachedSliceMs);
       // The store's own reading meets the failure again, and reports it.
-      return isWanted() ? runPushdownTask(engine, task, runtime.clock).catch(() => undefined) : undefined;
+      return isWanted() ? runPushdownTask(engine, task, runtime.clock, slice).catch(() => undefined) : undefined;
     },
     close: async () => {},
   };

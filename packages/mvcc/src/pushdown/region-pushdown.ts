@@ -6,12 +6,14 @@
 // epoch, and the safe point has not passed the timestamp. Otherwise the worker's result is dropped.
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
+import { TimeSlice } from '@flotilla/runtime';
 import { LoadAdvice } from '../columns/load-advice.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { SnapshotReads } from '../snapshot-reads.ts';
 import { snapshotRefusal } from '../steps/read.ts';
 import { type Scanned, scanHere, type ViewScan } from '../view-scan.ts';
 import { type CachedScanHelp, scanWithCache } from './cached-scan.ts';
+import { PacedSelection } from './paced-selection.ts';
 import type { PushdownTask } from './pushdown-task.ts';
 import type { PushdownWorker } from './pushdown-worker.ts';
 import {
@@ -113,13 +115,20 @@ export class RegionPushdown {
     if (regionError !== undefined) return kvrpcpb.ScanResponse.create({ regionError });
     const answers = regions[0]?.gets ?? [];
     try {
-      const selection = selectionOf(request);
-      const pairs = answers.flatMap(({ commitTs, error, notFound, startTs, value }, at) => {
+      const slice = new TimeSlice(this.#steps.runtime, this.#steps.limits.cachedSliceMs);
+      const selection = new PacedSelection(selectionOf(request), slice);
+      const pairs: kvrpcpb.KvPair[] = [];
+      for (const [at, { commitTs, error, notFound, startTs, value }] of answers.entries()) {
         const key = keys[at] as Uint8Array;
-        if (error === undefined && (notFound || !selection.takes(key, value))) return [];
-        return kvrpcpb.KvPair.create({ key, error, value: keysOnly ? noBytes : value, commitTs, startTs });
-      });
-      return responseOf(
+        if (error === undefined) {
+          if (notFound) continue;
+          const preparing = selection.prepare(key, value);
+          if (preparing !== undefined) await preparing;
+          if (!selection.takes(key, value)) continue;
+        }
+        pairs.push(kvrpcpb.KvPair.create({ key, error, value: keysOnly ? noBytes : value, commitTs, startTs }));
+      }
+      return await responseOf(
         selection,
         pairs,
         answers.length < keys.length ? (keys[answers.length - 1] as Uint8Array) : noBytes,
@@ -135,7 +144,8 @@ function scanOnOwnThread(scan: ViewScan, work: RangeWork): Promise<Scanned<WorkR
   const limits = decodes
     ? { ...scan.limits, pageBytes: Math.min(scan.limits.pageBytes, maxPageBytesHere) }
     : scan.limits;
-  return scanHere({ ...scan, limits }, (...walk) => scanWithPushdown(...walk, work));
+  const slice = new TimeSlice(scan.steps.runtime, limits.cachedSliceMs);
+  return scanHere({ ...scan, limits }, (...walk) => scanWithPushdown(...walk, work, slice));
 }
 
 async function scanOnWorker(

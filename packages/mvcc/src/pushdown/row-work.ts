@@ -1,5 +1,6 @@
 // What a pushdown scan does with the pairs that it finds, on whichever thread.
 import { kvrpcpb, resumeKeyOf } from '@flotilla/protocol';
+import type { TimeSlice } from '@flotilla/runtime';
 import {
   decodeCondition,
   decodeTotalsSpec,
@@ -15,6 +16,7 @@ import { type ScanHelp, scanRegion } from '../steps/scan.ts';
 import type { Scanned } from '../view-scan.ts';
 import { type LoadResults, loadChunks } from './chunk-load.ts';
 import { middleKeyOf } from './middle-key.ts';
+import { PacedSelection } from './paced-selection.ts';
 
 /** The fields of a request that say what is to be done with its pairs. */
 export type EncodedOrder = Pick<kvrpcpb.PassRequest, 'returnsExpiring' | 'totals' | 'wantsMiddle' | 'where'>;
@@ -38,8 +40,6 @@ export interface RowResults {
   readonly cached: number;
 }
 
-const noBytes = new Uint8Array(0);
-
 /** The selection for one request. @throws {RowWorkError} */
 export function selectionOf({ returnsExpiring, totals, where }: EncodedOrder): PushdownSelection {
   const condition = where.length === 0 ? undefined : decodeCondition(where);
@@ -48,34 +48,35 @@ export function selectionOf({ returnsExpiring, totals, where }: EncodedOrder): P
 }
 
 /** The response of a pushdown scan that has taken `pairs`, among which are its errors. @throws {RowWorkError} */
-export function responseOf(
-  { examined, totals }: PushdownSelection,
+export async function responseOf(
+  selection: PacedSelection,
   pairs: readonly kvrpcpb.KvPair[],
   resumeKey: Uint8Array,
-): Scanned<RowResults> {
+): Promise<Scanned<RowResults>> {
   const { create } = kvrpcpb.ScanResponse;
   const errors = pairs.filter(({ error }) => error !== undefined);
   if (errors.length > 0) return create({ pairs: errors.slice(0, maxKeyErrors) });
-  const counts = { examined, returned: pairs.length };
-  return { ...create({ resumeKey }), ...counts, packed: packPairs(pairs), totals: totals?.encode() ?? noBytes };
+  const counts = { examined: selection.order.examined, returned: pairs.length };
+  return { ...create({ resumeKey }), ...counts, packed: packPairs(pairs), totals: await selection.encodedTotals() };
 }
 
-/** As `scanRegion`, with an order for the pairs. */
+/** As `scanRegion`, with an order for the pairs. A `slice` is given on the store's own thread. */
 export async function scanWithPushdown(
   snapshot: RecordSnapshot,
   request: kvrpcpb.ScanRequest,
   help: ScanHelp,
   order: RangeWork,
+  slice: TimeSlice | undefined,
 ): Promise<Scanned<WorkResults>> {
   if ('sources' in order) {
-    const loaded = await loadChunks(snapshot, request, help, order.sources);
+    const loaded = await loadChunks(snapshot, request, help, order.sources, slice);
     if (!order.wantsMiddle || loaded.resumeKey.length === 0) return loaded;
     return { ...loaded, middleKey: await middleKeyOf(snapshot, request, loaded.resumeKey) };
   }
   try {
-    const selection = selectionOf(order);
+    const selection = new PacedSelection(selectionOf(order), slice);
     const scanned = await scanRegion(snapshot, request, { ...help, selection });
-    const response = responseOf(selection, scanned.pairs, resumeKeyOf(scanned));
+    const response = await responseOf(selection, scanned.pairs, resumeKeyOf(scanned));
     // A page that is full of pairs has a caller who is the slower part.
     if (!order.wantsMiddle || scanned.resumeKey.length === 0) return response;
     return { ...response, middleKey: await middleKeyOf(snapshot, request, scanned.resumeKey) };

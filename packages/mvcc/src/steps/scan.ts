@@ -40,6 +40,8 @@ export interface Selection {
   readonly isFull?: boolean;
   /** Hears of each key that the scan passes, whether it is there, deleted or locked, before anything else is asked about that key. */
   notePassed?(found: WalkedKey): void;
+  /** Comes before `takes`, also for a pair that has expired. The scan waits for a promise, during which other work runs. */
+  prepare?(key: Uint8Array, value: Uint8Array): Promise<void> | undefined;
   /** Is called once for each pair up to the scan's last key, and for no other. */
   takes(key: Uint8Array, value: Uint8Array): boolean;
 }
@@ -95,6 +97,11 @@ export async function scanRegion(
     const mustStop = passed >= mostPassed || expired >= mostExpired || selection?.isFull === true;
     return mustStop ? end({ pairs, resumeKey: lastKey }) : undefined;
   };
+  /** As `add`, and with a promise if the selection has to wait. */
+  const addPrepared = (found: WalkedKey, reading: Reading) => {
+    const preparing = typeof reading === 'object' ? selection?.prepare?.(found.key, reading) : undefined;
+    return preparing === undefined ? add(found, reading) : preparing.then(() => add(found, reading) ?? endIfLate());
+  };
   /** A long value takes a round trip to another thread. Its neighbours are probably alike, and share that round trip. */
   const addLong = async (first: WalkedKey) => {
     // As many keys without a pair are expected as were passed so far.
@@ -110,7 +117,8 @@ export async function scanRegion(
         if (late !== undefined) return late;
         await values.load();
       }
-      const response = add(found, reading === 'long' ? values.take() : reading);
+      const adding = addPrepared(found, reading === 'long' ? values.take() : reading);
+      const response = adding && (await adding);
       if (response !== undefined) return response;
     }
     return undefined;
@@ -122,7 +130,8 @@ export async function scanRegion(
     await walk.load(limit - pairs.length + (passed - pairs.length));
     for (let found = walk.take(); found !== undefined; found = walk.take()) {
       const reading = readWalked(snapshot, found, request, needsValues);
-      const response = reading === 'long' ? await addLong(found) : add(found, reading);
+      const adding = reading === 'long' ? addLong(found) : addPrepared(found, reading);
+      const response = adding && 'then' in adding ? await adding : adding;
       if (response !== undefined) return response;
     }
   }

@@ -1,5 +1,6 @@
 // The first rows of an ordered scan. A row is the sort fields of an entry and its stored key; the values stay where they are.
 import { keyText } from '@flotilla/region';
+import type { Steps } from '@flotilla/runtime';
 import { also, count, flag, list, optional, type RecordRule, record, text } from '../record-rules.ts';
 import type { Field } from '../values/field.ts';
 import { compareValues } from '../values/order.ts';
@@ -76,18 +77,12 @@ export class BestRows {
     this.ordering = ordering;
     this.#keySign = isReverse ? -1 : 1;
     this.#signs = orderBy.map(({ isDescending }) => (isDescending === isReverse ? 1 : -1));
-    this.#rows = new LeastItems(
-      keep,
-      (left, right) => this.#compare(left, right),
-      (row) => {
-        this.bytes -= sizeOf(row);
-      },
-    );
+    this.#rows = new LeastItems(keep, (left, right) => this.#compare(left, right));
   }
 
-  /** The rows that are held, some of which may yet be dropped. */
-  get size(): number {
-    return this.#rows.size;
+  /** The rows that are held, in no particular order. */
+  get held(): readonly SortedRow[] {
+    return this.#rows.items;
   }
 
   /** False if no row with this first field can be among the best, so that the caller need not look at the rest of the row. */
@@ -116,29 +111,25 @@ export class BestRows {
     if (this.admits(fields[0] as Field)) this.#add({ fields: fields.slice(), key: keyText(key) });
   }
 
-  /** The best rows in their order. */
-  rows(): readonly SortedRow[] {
-    return this.#rows.trim();
+  /** The best rows in their order, without the first `skipped`. */
+  rows(skipped = 0): Steps<SortedRow[]> {
+    return this.#rows.sorted(skipped);
   }
 
-  /** What `merge` takes. */
-  state(): unknown {
-    return this.rows().map(rowAsJson);
-  }
-
-  /** Adds the best rows of other entries. @throws {RowWorkError} at a limit. @throws {Error} for what `state` cannot have given. */
-  merge(state: unknown): void {
-    const rowRule = also(sortedRowRule, ({ fields }) => fields.length === this.#signs.length);
-    for (const row of list(this.ordering.keep, rowRule)(state)) this.#add(row);
+  /** Adds one of the best rows of other entries. @throws {RowWorkError} at a limit. @throws {Error} for what `rowAsJson` cannot have given. */
+  merge(json: unknown): void {
+    const row = sortedRowRule(json);
+    if (row.fields.length !== this.#signs.length) throw new Error('no row of this ordering');
+    this.#add(row);
   }
 
   #add(row: SortedRow): void {
     const { from, isReverse } = this.ordering;
     const order = from === undefined ? 1 : this.#compare(row, from);
-    if (order < 0 || (order === 0 && isReverse) || !this.#rows.add(row)) return;
-    this.bytes += sizeOf(row);
-    if (this.bytes <= 2 * rowWorkLimits.sortedBytes) return;
-    this.#rows.trim();
+    if (order < 0 || (order === 0 && isReverse)) return;
+    const dropped = this.#rows.add(row);
+    if (dropped === row) return;
+    this.bytes += sizeOf(row) - (dropped === undefined ? 0 : sizeOf(dropped));
     if (this.bytes <= rowWorkLimits.sortedBytes) return;
     throw new RowWorkError(
       `orderBy: the keys and sort fields of the entries up to the end of the page take more than ${rowWorkLimits.sortedBytes} bytes`,

@@ -44,13 +44,18 @@ export class PushdownSelection {
     return this.totals?.isFull === true;
   }
 
-  /** Whether a pair is to be returned. If not, it may have been added to the totals. @throws {RowWorkError} at a limit of those. */
-  takes(key: Uint8Array, stored: Uint8Array): boolean {
+  /**
+   * Whether a pair is to be returned. If not, it may have been added to the totals. `isMet` is given by a caller that has tested an entry itself.
+   *
+   * @throws {RowWorkError} at a limit of the totals.
+   */
+  takes(key: Uint8Array, stored: Uint8Array, isMet?: boolean): boolean {
     this.examined += 1;
     if (this.where !== undefined && isIndexKey(key)) return this.#takesRow(this.where, key, stored);
     if (this.totals === undefined || (this.returnsExpiring && expiryOf(stored) !== undefined))
-      return this.#matches?.(stored) !== false;
-    this.totals.add(key, stored);
+      return (isMet ?? this.#matches?.(stored)) !== false;
+    if (isMet === undefined) this.totals.add(key, stored);
+    else if (isMet) this.totals.addMatch(key, stored);
     return false;
   }
 

@@ -1,4 +1,5 @@
 // What conditions and totals share on their way between a client and a store: JSON, and its limits.
+import type { Steps } from '@flotilla/runtime';
 import { also, type RecordRule, text } from '../record-rules.ts';
 import { RowWorkError } from '../row-work-error.ts';
 import { isFieldPath, maxPathLength } from '../values/path.ts';
@@ -25,6 +26,9 @@ export const rowWorkLimits = {
   sortedBytes: 256 * 1024 * 1024,
 } as const;
 
+/** The groups or rows that are worked on without a look at the clock. */
+export const itemsPerStep = 256;
+
 /** A path in JSON. */
 export const pathRule: RecordRule<string> = also(text(maxPathLength), isFieldPath);
 
@@ -39,11 +43,27 @@ export function decodedJson<Value>(what: string, bytes: Uint8Array, maxBytes: nu
   try {
     return rule(JSON.parse(Buffer.from(bytes).toString()));
   } catch (cause) {
-    throw cause instanceof RowWorkError ? cause : new RowWorkError(`${what}: malformed`, { cause });
+    throw asRowWorkError(what, cause);
   }
 }
 
-function withinSize(what: string, bytes: Uint8Array, maxBytes: number): Uint8Array {
+/** For an error that was thrown while JSON was read. */
+export function asRowWorkError(what: string, cause: unknown): RowWorkError {
+  return cause instanceof RowWorkError ? cause : new RowWorkError(`${what}: malformed`, { cause });
+}
+
+/** The JSON of a long list, of whose items `jsonOf` makes what JSON can hold. */
+export function* jsonOfList<Item>(items: readonly Item[], jsonOf: (item: Item) => unknown): Steps<string> {
+  const parts: string[] = [];
+  for (let at = 0; at < items.length; at += itemsPerStep) {
+    if (at > 0) yield;
+    parts.push(JSON.stringify(items.slice(at, at + itemsPerStep).map(jsonOf)).slice(1, -1));
+  }
+  return `[${parts.join()}]`;
+}
+
+/** @throws {RowWorkError} for more than `maxBytes`. */
+export function withinSize(what: string, bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (bytes.length <= maxBytes) return bytes;
   throw new RowWorkError(`${what}: ${bytes.length} bytes, the limit is ${maxBytes}`);
 }

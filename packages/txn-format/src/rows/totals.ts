@@ -1,5 +1,6 @@
 // The totals of some entries, and their best rows. Partial totals travel as the JSON of `Columns`.
 import { reservedStart } from '@flotilla/region';
+import { runSteps, type Steps } from '@flotilla/runtime';
 import { contentStartOf } from '../entry-value.ts';
 import { count } from '../record-rules.ts';
 import { shownTransactionalKey } from '../shown-key.ts';
@@ -9,7 +10,7 @@ import type { Field } from '../values/field.ts';
 import { kindOf } from '../values/kind.ts';
 import { compareValues } from '../values/order.ts';
 import { hasParts } from '../values/path.ts';
-import { BestRows } from './best-rows.ts';
+import { BestRows, rowAsJson } from './best-rows.ts';
 import { Calendar } from './calendar.ts';
 import type { Condition } from './condition.ts';
 import { ElementGroups } from './element-groups.ts';
@@ -17,7 +18,15 @@ import { cellOf, cellRule, fieldOf } from './field-column.ts';
 import { ExtremeColumn, GroupSlots, SumColumn } from './group-columns.ts';
 import { LeastItems } from './least-items.ts';
 import { valueMatcherOf, valueReaders } from './matcher.ts';
-import { decodedJson, encodedJson, RowWorkError, rowWorkLimits } from './row-work.ts';
+import {
+  asRowWorkError,
+  decodedJson,
+  itemsPerStep,
+  jsonOfList,
+  RowWorkError,
+  rowWorkLimits,
+  withinSize,
+} from './row-work.ts';
 import type { Grouping, TotalsSpec } from './totals-spec.ts';
 
 /** The totals of one group, in the order of the specification's lists. Null stands for what no entry has. */
@@ -113,13 +122,18 @@ export class Totals {
   /** Whether a store should answer with what it has, so that no answer grows with its region. */
   get isFull(): boolean {
     const columns = 1 + this.#groupFields.length + this.sums.length + this.mins.length + this.maxes.length;
-    const cells = columns * this.#counts.length + 4 * (this.best?.size ?? 0);
+    const cells = columns * this.#counts.length + 4 * (this.best?.held.length ?? 0);
     return cells >= full.cells || this.#bytes + (this.best?.bytes ?? 0) >= full.bytes;
   }
 
   /** Adds an entry by its stored key and value, if it meets the condition. Keeps neither. @throws {RowWorkError} at a limit, and for a term that is no number. */
   add(key: Uint8Array, stored: Uint8Array): void {
     this.addDecoded(key, this.needsValues ? comparedContent(stored, contentStartOf(stored)) : undefined);
+  }
+
+  /** As `add`, for an entry that is known to meet the condition. */
+  addMatch(key: Uint8Array, stored: Uint8Array): void {
+    this.#addValue(key, comparedContent(stored, contentStartOf(stored)));
   }
 
   /** As `add`, for a value that is decoded already. */
@@ -192,12 +206,36 @@ export class Totals {
 
   /** What `merge` takes. */
   encode(): Uint8Array {
-    return encodedJson('aggregate', this.#columns(), maxEncodedBytes);
+    return runSteps(this.encodeInSteps());
+  }
+
+  /** As `encode`. Nothing may be added meanwhile. */
+  *encodeInSteps(): Steps<Uint8Array> {
+    const fieldsOf = (extremes: readonly ExtremeColumn[]) => extremes.map(({ fields }) => fields);
+    const sums = this.sums.map((column) => column.cells());
+    const members = [
+      `"group":${yield* jsonOfColumns(this.#slots.columns, cellOf)}`,
+      `"count":${yield* jsonOfList(this.#counts, Number)}`,
+      `"sum":${yield* jsonOfColumns(sums, (cell) => cell)}`,
+      `"min":${yield* jsonOfColumns(fieldsOf(this.mins), cellOf)}`,
+      `"max":${yield* jsonOfColumns(fieldsOf(this.maxes), cellOf)}`,
+    ];
+    if (this.best !== undefined) members.push(`"best":${yield* jsonOfList(this.best.held, rowAsJson)}`);
+    return withinSize('aggregate', Buffer.from(`{${members.join()}}`), maxEncodedBytes);
   }
 
   /** Adds the totals of other entries, which have the same specification. @throws {RowWorkError} at a limit, and for other bytes. */
   merge(encoded: Uint8Array): void {
-    decodedJson('aggregate', encoded, maxEncodedBytes, (json) => this.#merge(json as Columns));
+    runSteps(this.mergeInSteps(encoded));
+  }
+
+  /** As `merge`. Other entries and totals may be added meanwhile. */
+  *mergeInSteps(encoded: Uint8Array): Steps<void> {
+    try {
+      yield* this.#merge(decodedJson('aggregate', encoded, maxEncodedBytes, (json) => json as Columns));
+    } catch (cause) {
+      throw asRowWorkError('aggregate', cause);
+    }
   }
 
   /**
@@ -205,7 +243,13 @@ export class Totals {
    * also of no entries.
    */
   groups(order: readonly GroupOrder[] = [], limit: number = Number.POSITIVE_INFINITY): GroupTotals[] {
-    const sorts = order.map((one) => ({ fields: this.#fieldsOf(one), sign: one.isDescending ? -1 : 1 }));
+    return runSteps(this.groupsInSteps(order, limit));
+  }
+
+  /** As `groups`. Nothing may be added meanwhile. */
+  *groupsInSteps(order: readonly GroupOrder[], limit: number = Number.POSITIVE_INFINITY): Steps<GroupTotals[]> {
+    const sorts: { readonly fields: readonly Field[]; readonly sign: number }[] = [];
+    for (const one of order) sorts.push({ fields: yield* this.#fieldsOf(one), sign: one.isDescending ? -1 : 1 });
     const first = new LeastItems<number>(limit, (left, right) => {
       for (const { fields, sign } of sorts) {
         const found = compareValues(fields[left], fields[right]);
@@ -213,8 +257,11 @@ export class Totals {
       }
       return this.#slots.compare(left, right);
     });
-    for (let slot = 0; slot < this.#counts.length; slot += 1) first.add(slot);
-    return first.trim().map((slot) => ({
+    for (let slot = 0; slot < this.#counts.length; slot += 1) {
+      if (slot % itemsPerStep === 0) yield;
+      first.add(slot);
+    }
+    return (yield* first.sorted()).map((slot) => ({
       group: this.#slots.columns.map((fields) => fields[slot] as Field),
       count: this.#counts[slot] as number,
       sum: this.sums.map((column) => column.total(slot)),
@@ -234,35 +281,28 @@ export class Totals {
     }
   }
 
-  #fieldsOf({ at, of }: GroupOrder): readonly Field[] {
+  *#fieldsOf({ at, of }: GroupOrder): Steps<readonly Field[]> {
     if (of === 'count') return this.#counts;
     if (of === 'group') return this.#slots.columns[at] as Field[];
     if (of !== 'sum') return ((of === 'min' ? this.mins : this.maxes)[at] as ExtremeColumn).fields;
     const sums = this.sums[at] as SumColumn;
-    // Both infinities add up to NaN, which sorts as null.
-    return this.#counts.map((_, slot) => {
+    const totals: Field[] = [];
+    for (let slot = 0; slot < this.#counts.length; slot += 1) {
+      if (slot % itemsPerStep === 0) yield;
       const total = sums.total(slot);
-      return Number.isNaN(total) ? null : total;
-    });
-  }
-
-  #columns(): Columns {
-    return {
-      group: this.#slots.columns.map((fields) => fields.map(cellOf)),
-      count: this.#counts,
-      sum: this.sums.map((column) => column.cells()),
-      min: this.mins.map(({ fields }) => fields.map(cellOf)),
-      max: this.maxes.map(({ fields }) => fields.map(cellOf)),
-      best: this.best?.state(),
-    };
+      // Both infinities add up to NaN, which sorts as null.
+      totals.push(Number.isNaN(total) ? null : total);
+    }
+    return totals;
   }
 
   /** A cell that is missing breaks its rule. */
-  #merge({ best, count: counts, group, max, min, sum }: Columns): void {
+  *#merge({ best, count: counts, group, max, min, sum }: Columns): Steps<void> {
     const fields: Field[] = [];
     const { maxes, mins, sums } = this;
     if (!Array.isArray(counts)) throw new Error('no column');
     for (let row = 0; row < counts.length; row += 1) {
+      if (row % itemsPerStep === 0) yield;
       for (let at = 0; at < this.#groupFields.length; at += 1) fields[at] = cellRule(group[at]?.[row]);
       const slot = this.slotOf(fields);
       this.addCount(count(counts[row]), slot);
@@ -270,7 +310,12 @@ export class Totals {
       for (let at = 0; at < mins.length; at += 1) mins[at]?.add(slot, cellRule(min[at]?.[row]));
       for (let at = 0; at < maxes.length; at += 1) maxes[at]?.add(slot, cellRule(max[at]?.[row]));
     }
-    this.best?.merge(best);
+    if (this.best === undefined) return;
+    if (!Array.isArray(best) || best.length > this.best.ordering.keep) throw new Error('no rows');
+    for (let row = 0; row < best.length; row += 1) {
+      if (row % itemsPerStep === 0) yield;
+      this.best.merge(best[row]);
+    }
   }
 
   #hold(bytes: number): void {
@@ -279,6 +324,12 @@ export class Totals {
     if (this.#bytes > most)
       throw new RowWorkError(`aggregate: the fields of groupBy, min and max take more than ${most} bytes`);
   }
+}
+
+function* jsonOfColumns<Cell>(columns: readonly (readonly Cell[])[], jsonOf: (cell: Cell) => unknown): Steps<string> {
+  const lists: string[] = [];
+  for (const cells of columns) lists.push(yield* jsonOfList(cells, jsonOf));
+  return `[${lists.join()}]`;
 }
 
 /** Says nothing of the content, since errors are logged. */

@@ -20,7 +20,7 @@ export const whereMutants: readonly Mutant[] = [
     id: 'sorted-page-skips-no-offset',
     description: 'a sorted page begins with the first entry, whatever its offset',
     profile,
-    edits: [{ module: 'collection/rows/listing', find: 'let at = skipped;', replace: 'let at = 0;' }],
+    edits: [{ module: 'collection/rows/listing', find: 'found.rows(skipped)', replace: 'found.rows(0)' }],
   },
   {
     id: 'pushdown-overlooks-locks',
