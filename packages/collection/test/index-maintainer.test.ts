@@ -28,13 +28,3 @@ test("a program's reader without getPairs gets a bounded number of reads at once
   await maintainer.addRows(writes, () => basis, new CallTime({ config, runtime }));
   expect([writes.size, times.size, most]).toEqual([600, 600, maxReadsUnderWay]);
 });
-
-test('a leader that may be of release 0.8 gets no write that an index might refuse', () => {
-  const maintainer = new IndexMaintainer(() => expect.fail('the maintainer needs no client'));
-  const index = { id: '1', name: 'email', on: ['email'], unique: true, isReady: true, keys: 'text' } as const;
-  maintainer.note('users', { generation: '1', indexes: [index], dropped: [], failures: [] });
-  const key = Buffer.concat([collectionPrefix('users'), Buffer.from('ada')]);
-  const mayEscape = (text: string) => maintainer.mayEscapeRefusal(key, entryValue(text, undefined));
-  expect(['{"email":"a"}', '{"email":{}}', 'text'].map(mayEscape)).toEqual([false, true, true]);
-  expect(maintainer.versionForPatch(key, new WriteBuffer(resolveTransactionConfig({})))).toBeUndefined();
-});

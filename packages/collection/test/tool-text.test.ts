@@ -71,7 +71,7 @@ test.each([
 
 test('conditions select by the short form and by the notation of the library', () => {
   const day = '2024-05-01T12:00:00.000Z';
-  const values = [{ n: 1, at: new Date(day), tags: ['x'] }, { n: '1', at: day }, { n: 3, at: new Date(0) }, { at: 5 }];
+  const values = [{ n: 1, at: new Date(day), tags: ['x'] }, { n: '1', at: day }, { n: 3, at: new Date(0) }, { at: 5e11 }];
   const selected = (...texts: string[]) => {
     const shape = { decode: () => undefined, hasJsonValues: false, hasOwnCodec: false };
     const matches = valueMatcherOf(conditionIn(shape, { where: whereOfTexts(texts) })!);
@@ -165,13 +165,6 @@ test('a condition misfits only if none of its types is stored', () => {
   for (const text of ['at<2024-06-01', 'day>2024-06-01', 'n>1', 'big>1', 'big=1', 'n=null', 'other>1'])
     expect(misfit(text), text).toBeUndefined();
   for (const text of ['n>abc', 'n!=abc', "{ n: gt('5') }"]) expect(misfit(text)).toContain('is stored as a number');
-});
-
-test('a condition on a stored Duration misfits', () => {
-  const contents = [encodeStructured({ pause: Temporal.Duration.from('PT1H') })];
-  for (const text of ['pause=PT1H', 'pause>0'])
-    expect(misfitOfWhere('c', whereOfTexts([text]), contents)).toContain('is stored as a Temporal.Duration');
-  expect(misfitOfWhere('c', whereOfTexts(['pause!=null']), contents)).toBeUndefined();
 });
 
 test('an impossible day is no date in any notation', () => {

@@ -1,5 +1,6 @@
 import type { LocalStore } from '@flotilla/client';
 import { type CloseOptions, Deadline, poll, type Runtime, retryPolicies } from '@flotilla/runtime';
+import { currentVersion } from '@flotilla/scheduler-client';
 import type { LocalNode } from '@flotilla/server/local-node';
 import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
 import type { TransactionStore } from '@flotilla/transaction/store';
@@ -94,8 +95,8 @@ export class LocalUpkeep {
 
   /** The note spares later runs the look at all collections. */
   async #rebuildIndexes(signal: AbortSignal): Promise<void> {
-    if (this.#notes?.get('hasRebuiltIndexes') === true) return;
-    if (await this.#ownClient().finishRebuilds(signal)) this.#notes?.set('hasRebuiltIndexes', true);
+    if (this.#notes?.get('rebuiltIndexesFor') === currentVersion) return;
+    if (await this.#ownClient().finishRebuilds(signal)) this.#notes?.set('rebuiltIndexesFor', currentVersion);
   }
 
   #ownClient(): TransactionClient<unknown> {
@@ -133,7 +134,7 @@ export class LocalUpkeep {
     };
     const client = this.#ownClient();
     // The collection may begin a rebuild.
-    notes?.set('hasRebuiltIndexes', undefined);
+    notes?.set('rebuiltIndexesFor', undefined);
     this.#isCollecting = true;
     transactions.useBookmark(notes && { from: keyOf(notes.get('collectsFrom')), reached });
     try {

@@ -50,6 +50,7 @@ const plainTimes = [
   Temporal.PlainDateTime.from('2026-05-01T12:00:00.000000001'),
   Temporal.PlainTime.from('12:00'),
 ];
+const isLow = (one: unknown) => (typeof one === 'number' || typeof one === 'bigint') && one < 1e11;
 const operators = { gt, gte, lt, lte };
 
 test('limits select the same entries with and without an index, in a scan, a count, pages, a transaction and a clear', async () => {
@@ -63,16 +64,17 @@ test('limits select the same entries with and without an index, in a scan, a cou
     ...times,
     ...plainTimes,
   );
-  const cases = fc.tuple(fc.boolean(), fc.boolean()).chain(([isJson, isUtc]) => {
+  const cases = fc.tuple(fc.boolean(), fc.boolean(), fc.boolean()).chain(([isJson, isUtc, hasLowNumbers]) => {
     const shared = [...utcTexts, ...(isUtc ? [] : displacedTexts), ...plainFields, null, undefined, { no: 'order' }];
     const own = isJson
       ? numbers.filter((one) => typeof one === 'number')
       : [...numbers, Number.NaN, Number.POSITIVE_INFINITY, Buffer.of(1), new Date(noon), new Date(noon + 1)];
     // Both kinds of call refuse a time of day for JSON.
     const possible = limit.filter((one) => !isJson || one !== plainTimes.at(-1));
+    const stored = [...shared, ...own].filter((one) => hasLowNumbers || !isLow(one));
     return fc.record({
       isJson: fc.constant(isJson),
-      fields: fc.array(fc.constantFrom<unknown>(...shared, ...own), { minLength: 12, maxLength: 24 }),
+      fields: fc.array(fc.constantFrom<unknown>(...stored), { minLength: 12, maxLength: 24 }),
       descending: fc.boolean(),
       isBuiltLater: fc.boolean(),
       limits: fc.array(fc.tuple(fc.constantFrom('gt', 'gte', 'lt', 'lte'), possible, fc.boolean()), {
@@ -97,7 +99,12 @@ test('limits select the same entries with and without an index, in a scan, a cou
       const range = { equals: 'ada', [name]: bound, ...(isClosed && { [other]: bound }) };
       const tests = [name, ...(isClosed ? [other] : [])].map((one) => operators[one as 'gt'](bound as number));
       const where = allOf(...tests.map((field) => ({ field })));
-      const wanted = await sorted(rows.keys({ where }));
+      const wanted = await sorted(rows.keys({ where })).catch((error) => void expect(error.message).toContain('1e11'));
+      if (wanted === undefined) {
+        for (const call of [() => sorted(index.keys(range)), () => index.count(range), () => index.clear(range)])
+          await expect(call()).rejects.toThrow('below 1e11');
+        continue;
+      }
       const found = await Array.fromAsync(index.keys(range));
       expect(found.toSorted()).toEqual(wanted);
       expect(await index.count(range)).toBe(wanted.length);

@@ -37,20 +37,15 @@ function rankOf(field: Field, { descending, ignoreCase }: Kind): number {
 }
 
 /** The rows of a value, each as the ranks of its fields. */
-function modelRows(value: Value, kinds: readonly Kind[], unique: boolean): string[] {
+function modelRows(value: Value, kinds: readonly Kind[]): string[] {
   let rows = [''];
   for (const [at, kind] of kinds.entries()) {
-    const holdsAll = at > 0 && !unique;
+    const holdsAll = at > 0;
     const found = value[kind.path] ?? null;
     const elements = !Array.isArray(found) ? [found] : found.length === 0 ? [null] : found;
     const ranks = new Set(
       elements.filter((one) => one !== null || kind.nulls || holdsAll).map((one) => rankOf(one, kind)),
     );
-    // Without `nulls` an empty array has no order, and comes last.
-    if (holdsAll && !kind.nulls && Array.isArray(found) && found.length === 0) {
-      ranks.clear();
-      ranks.add(kind.descending ? 10 : 99);
-    }
     rows = rows.flatMap((row) => [...ranks].map((rank) => `${row}${rank},`));
   }
   return rows;
@@ -87,7 +82,7 @@ test('every combination of kinds follows a model, with own writes and after thei
     const rowsIn = (entries: ReadonlyMap<string, Value>) =>
       [...entries]
         .filter(([, { live }]) => !isPartial || live === undefined)
-        .flatMap(([key, value]) => modelRows(value, kinds, unique).map((row) => row + key))
+        .flatMap(([key, value]) => modelRows(value, kinds).map((row) => row + key))
         .sort();
     const [first] = kinds as [Kind];
     await values.createIndex('kept', options);
@@ -116,7 +111,11 @@ test('every combination of kinds follows a model, with own writes and after thei
       };
       const next = new Map(model);
       for (const [key, value] of writes) value === undefined ? next.delete(key) : next.set(key, value);
-      const rows = rowsIn(next).map((row) => row.slice(0, -1));
+      const second = kinds[1] as Kind;
+      // Entries that lack the second field do not collide.
+      const rows = rowsIn(next)
+        .map((row) => row.slice(0, -1))
+        .filter((row) => second.nulls || !row.endsWith(`,${rankOf(null, second)},`));
       const isDuplicate = unique && new Set(rows).size < rows.length;
       const writing = db.transaction(async (tx) => {
         for (const [key, value] of writes)

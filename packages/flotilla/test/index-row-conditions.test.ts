@@ -57,13 +57,24 @@ describe.each([databases[0], databases[2]] as typeof databases)('%s', (_name, ma
 test('a condition selects the same entries by the rows of an index as by the keys', async () => {
   const db = closedAfterTest(await open(':memory:'));
   const noon = Date.parse('2026-05-01T12:00Z');
-  const inJson = [5, 5.5, 2 ** 60, noon, true, 'Ab', 'ab', 'a\u{fffd}', '2026-05-01T12:00Z', '2026-05-01T14:00+02:00'];
-  const beyondJson = [5n, 2n ** 60n + 1n, new Date(noon), new Date(noon + 1)];
+  const inJson = [
+    5e11,
+    5e11 + 0.5,
+    2 ** 60,
+    noon,
+    true,
+    'Ab',
+    'ab',
+    'a\u{fffd}',
+    '2026-05-01T12:00Z',
+    '2026-05-01T14:00+02:00',
+  ];
+  const beyondJson = [500_000_000_000n, 2n ** 60n + 1n, new Date(noon), new Date(noon + 1)];
   const limit = fc.constantFrom<unknown>(...inJson, ...beyondJson, 'a\ud800');
   const field = fc.oneof(
     limit,
     fc.constant(null),
-    fc.constantFrom('a', 'A', 'a\u{fffd}').map(startsWith),
+    fc.constantFrom('a', 'A', 'a\u{fffd}', '2026-05-01T14').map(startsWith),
     fc.array(limit, { maxLength: 3 }).map((values) => oneOf(values as number[])),
     fc.tuple(fc.constantFrom(gt, gte, lt), limit).map(([operator, value]) => operator(value as number)),
   );
@@ -80,7 +91,7 @@ test('a condition selects the same entries by the rows of an index as by the key
     .chain(([isJson, option]) => {
       const own = isJson ? ['a\ud800'] : [...beyondJson, Number.NaN, Buffer.of(0, 1)];
       const stored = fc.constantFrom<unknown>(...inJson, ...own, null, undefined, { no: 'order' });
-      const value = fc.record({ first: stored, second: fc.oneof(stored, fc.constant([5, 'ab'])), other: stored });
+      const value = fc.record({ first: stored, second: fc.oneof(stored, fc.constant([5e11, 'ab'])), other: stored });
       return fc.record({
         isJson: fc.constant(isJson),
         option: fc.constant(option),
@@ -112,7 +123,7 @@ test('a condition selects the same entries by the rows of an index as by the key
       const { entries, total } = await index.page({ ...range, offset: 1, limit: 2, total: true });
       expect([entries.map(({ key }) => key), total]).toEqual([found.slice(1, 3), wanted.length]);
       await using tx = await db.begin();
-      tx.in(rows).put('k0', { owner: 'ada', first: 5, second: 'Ab' });
+      tx.in(rows).put('k0', { owner: 'ada', first: 5e11, second: 'Ab' });
       expect(await tx.in(rows).by('all').count(range)).toBe(await tx.in(rows).count({ where }));
     }
   });

@@ -1,14 +1,14 @@
-// A leader refuses some writes of clients of release 0.8 beside an index. No way in which this release writes may be taken for one of those.
+// A leader refuses some writes of clients of release 0.9 beside an index. No way in which this release writes may be taken for one of those.
 import { describe, expect, test } from 'vitest';
 import { open } from '../src/index.ts';
 import { closedAfterTest } from './databases.ts';
 
-type Task = { owner: string; due?: bigint | number };
+type Task = { owner: string; due?: string | number };
 
 async function indexedTasks() {
   const db = closedAfterTest(await open(':memory:'));
   const tasks = db.collection<Task>('tasks', { values: 'structured' });
-  await tasks.createIndex('byOwner', { on: ['owner', 'due'] });
+  await tasks.createIndex('byOwner', { on: ['owner', 'due'], unique: true });
   await tasks.put('a', { owner: 'bob', due: 1 });
   return { db, tasks };
 }
@@ -51,7 +51,7 @@ const removals: Record<string, Way> = {
 
 describe.each<[string, Task]>([
   ['a missing field', { owner: 'ada' }],
-  ['a bigint', { owner: 'ada', due: 5n }],
+  ['a time with an offset', { owner: 'ada', due: '2027-02-01T09:00+02:00' }],
 ])('an entry whose row has %s', (_, task) => {
   test.each(Object.entries(replacements))('is written and replaced by %s', async (_, replace) => {
     const parts = await indexedTasks();

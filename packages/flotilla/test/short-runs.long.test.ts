@@ -1,9 +1,11 @@
 // No run here waits for a periodic duty. The wall clock is set forward between runs, and a close without time stands for a kill.
+
 import { randomBytes } from 'node:crypto';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { dataRange, openClassicLevelEngine, type StoredFamily, userKey } from '@flotilla/engine';
 import { collectionPrefix } from '@flotilla/region';
+import { currentVersion } from '@flotilla/scheduler-client';
 import { UpkeepFile } from '@flotilla/server';
 import { clusterKeyOf, userKeyOf } from '@flotilla/transaction';
 import { afterEach, describe, expect, test, vi } from 'vitest';
@@ -146,9 +148,9 @@ test('damaged notes count as none, and the next run replaces them', async () => 
   writeFileSync(join(directory, 'UPKEEP'), '1 {"sweepsAfter":');
   await run();
   const notes = await UpkeepFile.open(directory);
-  expect([notes.get('sweepsAfter'), notes.get('cutRuns'), notes.get('hasRebuiltIndexes')]).toEqual([
+  expect([notes.get('sweepsAfter'), notes.get('cutRuns'), notes.get('rebuiltIndexesFor')]).toEqual([
     undefined,
     undefined,
-    true,
+    currentVersion,
   ]);
 });

@@ -182,5 +182,5 @@ test('a Duration is refused in a condition, and as a field to sort or group by',
     });
   const typed = db.collection<{ pause: Temporal.Duration }>('breaks', structured);
   // @ts-expect-error A number is of another kind.
-  expect(await typed.count({ where: { pause: gt(0) } })).toBe(0);
+  await expect(typed.count({ where: { pause: gt(0) } })).rejects.toThrow('has no order');
 });

@@ -208,7 +208,7 @@ test('clear deletes no field of another kind than its limit, and nothing for a p
   await logs.put('number', { at: now.getTime(), grants: [] });
   await logs.put('old', { at: '2001-01-01 00:00:00+00', grants: [{ user: 'u2' }] });
   const monthAgo = now.getTime() - 30 * 86_400_000;
-  expect(await logs.clear({ where: { at: lt(monthAgo) } })).toBe(0);
+  expect(await logs.clear({ where: { at: lt(monthAgo / 1_000) } })).toBe(0);
   expect(await logs.clear({ where: { 'grants.user': null } })).toBe(0);
   expect(await logs.clear({ where: { at: lt(new Date(monthAgo)) } })).toBe(1);
   expect(await collect(logs.keys())).toEqual(['number', 'text']);

@@ -13,14 +13,14 @@ import {
 import { TimeSlice } from '@flotilla/runtime';
 import {
   type Condition,
-  currentWriterFlag,
   decodeCondition,
   holdsKey,
-  IndexRows,
+  type IndexRows,
   indexedEntry,
   matcherOf,
   type Row,
   RowWorkError,
+  unmarkedVersion,
   valueMatcherOf,
 } from '@flotilla/txn-format';
 import { type Page, type PageEntry, removeEntries, rowBytesPerPage } from './entries/page-step.ts';
@@ -64,9 +64,7 @@ export async function clearPage(request: Request, parts: ClearParts): Promise<Re
   try {
     condition = request.condition && decodeCondition(request.condition);
   } catch (error) {
-    if (!(error instanceof RowWorkError)) throw error;
-    const invalidRequest = { field: 'condition', reason: error.message };
-    return create({ regionError: errorpb.Error.create({ message: `condition: ${error.message}`, invalidRequest }) });
+    return refusalFor(error, 'condition: ');
   }
   const { indexes, regionError } = schemaVersion ? await ownIndexes(request, schemaVersion, parts) : unindexed;
   if (regionError !== undefined) return create({ regionError });
@@ -85,18 +83,46 @@ export async function clearPage(request: Request, parts: ClearParts): Promise<Re
   const keysOnly = condition === undefined && !leavesAll;
   const scan = { context: request.context, startKey, endKey, version, limit, keysOnly, mayStop: true };
   const entries: PageEntry[] = [];
+  let refused: RowWorkError | undefined;
   const scanner: Scanner = (one) => {
-    const selection = selectionOf(condition, leavesAll ? undefined : heads, entries, steps);
+    const selection = selectionOf(
+      condition,
+      leavesAll ? undefined : heads,
+      entries,
+      steps,
+      (error) => (refused ??= error),
+    );
     return scanHere(one, (snapshot, asked, help) => scanRegion(snapshot, asked, { ...help, selection }));
   };
   const scanned = await reads.scanBy(kvrpcpb.ScanRequest.create(scan), scanner);
   const errors = scanned.pairs.flatMap(({ error }) => error ?? []);
   if (scanned.regionError !== undefined || errors.length > 0)
     return create({ regionError: scanned.regionError, errors: errors.slice(0, maxKeyErrors) });
+  if (refused !== undefined) return refusalFor(refused);
   const resumeKey = resumeKeyOf(scanned);
   if (leavesAll) return create({ left: scanned.pairs, resumeKey });
   const judge: Page['judge'] = (_, put) => (put.at <= version ? 'delete' : 'keep');
   return await removeAll(steps, { request, heads, indexes, judge }, entries, resumeKey);
+}
+
+/** The answer to a condition that is malformed, or cannot judge an entry. Any other error is thrown again. */
+function refusalFor(error: unknown, place = ''): Response {
+  if (!(error instanceof RowWorkError)) throw error;
+  const invalidRequest = { field: 'condition', reason: error.message };
+  return create({ regionError: errorpb.Error.create({ message: place + error.message, invalidRequest }) });
+}
+
+/** A test that returns `undefined` for a value that the condition refuses, since neither a scan nor a step may throw. */
+function catching<Value>(test: (value: Value) => boolean, onRefusal?: (error: RowWorkError) => void) {
+  return (value: Value): boolean | undefined => {
+    try {
+      return test(value);
+    } catch (error) {
+      if (!(error instanceof RowWorkError)) throw error;
+      onRefusal?.(error);
+      return undefined;
+    }
+  };
 }
 
 function entryOf(key: Uint8Array): PageEntry {
@@ -109,9 +135,11 @@ function selectionOf(
   heads: PageHeads | undefined,
   entries: PageEntry[],
   { limits, runtime }: RegionSteps,
+  onRefusal: (error: RowWorkError) => void,
 ): Selection {
   const paced = condition && new PacedCondition(condition, new TimeSlice(runtime, limits.cachedSliceMs));
-  const matches = condition && matcherOf(condition);
+  const atOnce = condition && matcherOf(condition);
+  const matches = atOnce && catching((value: Uint8Array) => paced?.verdict() ?? atOnce(value), onRefusal);
   let head: Uint8Array | undefined;
   entries.length = 0;
   return {
@@ -121,7 +149,7 @@ function selectionOf(
     },
     prepare: (key, value) => paced?.prepare(key, value),
     takes(key, value) {
-      if ((paced?.verdict() ?? matches?.(value)) === false) return false;
+      if (matches?.(value) === false) return false;
       if (heads === undefined) return true;
       const entry = entryOf(key);
       entries.push(entry);
@@ -147,7 +175,7 @@ async function ownIndexes(
 ): Promise<OwnIndexes> {
   const collection = collectionOfEntry(request.startKey) ?? '';
   const prefix = keyText(collectionPrefix(collection));
-  const regionError = await schemas.raise(contextOf(request), prefix, schemaVersion % currentWriterFlag);
+  const regionError = await schemas.raise(contextOf(request), prefix, unmarkedVersion(schemaVersion));
   if (regionError !== undefined) return { regionError };
   const view = steps.storage.view(contextOf(request));
   if (view.type === 'refused') return { regionError: view.error };
@@ -157,25 +185,23 @@ async function ownIndexes(
 
 /** A row may have outlasted its entry's expiry, and so name a later entry with other fields. An entry that has changed may still be in the range. */
 function namedJudge(
-  { indexGeneration = 0n, named, version }: Request,
+  { named, version }: Request,
   indexes: readonly IndexRows[],
   condition: Condition | undefined,
   steps: RegionSteps,
 ): Page['judge'] {
   const { rowsEnd, rowsStart } = named as kvrpcpb.IndexedKeys;
-  const index = indexes.find(({ prefix }) => compareKeys(rowsStart.subarray(0, prefix.length), prefix) === 0);
-  // The ranges of release 0.8 reach the rows of null fields, whose entries that release does not take for indexed.
-  const isFormer = index?.isCurrent === true && indexGeneration < currentWriterFlag;
-  const rows = isFormer ? new IndexRows(index.collection, index.index, false) : index;
-  const matches = condition && valueMatcherOf(condition);
+  const rows = indexes.find(({ prefix }) => compareKeys(rowsStart.subarray(0, prefix.length), prefix) === 0);
+  const matches = condition && catching(valueMatcherOf(condition));
   const isWithin = ({ key }: { readonly key: Uint8Array }) =>
     compareKeys(key, rowsStart) >= 0 && compareKeys(key, rowsEnd) < 0;
   return (records, put) => {
     const value = records.valueOf(put.write);
     if (rows === undefined || put.at > version || steps.hasExpired(value)) return 'transaction';
     const entry = indexedEntry({ key: records.key, value });
-    if (matches?.(entry.value) === false) return 'keep';
-    return rows.rowsOf(entry).some(isWithin) ? 'delete' : 'transaction';
+    const meets = matches === undefined || matches(entry.value);
+    if (meets === false) return 'keep';
+    return meets === true && rows.rowsOf(entry).some(isWithin) ? 'delete' : 'transaction';
   };
 }
 

@@ -1,6 +1,7 @@
 import { compareKeys, isReservedKey, isReservedRange } from '@flotilla/region';
 import { matcherOf } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
+import { withinRowLimits } from './pushdown-scans.ts';
 import type { ByteRange } from './range-scan.ts';
 import type { ReadNotes, ScanProgress } from './read-set.ts';
 import type { BufferedWrite, WriteBuffer } from './write-buffer.ts';
@@ -71,6 +72,9 @@ function* visibleWrites(writes: WriteBuffer, range: ByteRange): Generator<Buffer
   const matches = range.where && matcherOf(range.where);
   for (const write of writes.within(range)) {
     if (!isOfCollections && isReservedKey(write.key)) continue;
-    yield write.value !== undefined && matches?.(write.value) === false ? { key: write.key, value: undefined } : write;
+    const { value } = write;
+    yield value !== undefined && matches && !withinRowLimits(() => matches(value))
+      ? { key: write.key, value: undefined }
+      : write;
   }
 }

@@ -9,6 +9,7 @@ import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
 import { MergedScan } from './merged-scan.ts';
 import { optionCheck } from './option-check.ts';
+import { withinRowLimits } from './pushdown-scans.ts';
 import type { ByteRange } from './range-scan.ts';
 import type { PairAhead } from './read-memory.ts';
 import type { ReadNotes } from './read-set.ts';
@@ -225,7 +226,7 @@ export class ViewReader<Data> implements ReadView<Data> {
       let next = 0;
       return (await Promise.all(known)).map((one) => {
         if (one === 'unread') return fetched[next++];
-        return one && matches(one.value) ? one : undefined;
+        return one && withinRowLimits(() => matches(one.value)) ? one : undefined;
       });
     });
   }

@@ -54,14 +54,14 @@ export interface OwnLocks {
 export class SnapshotReader {
   /** Whether the program has ended the snapshot. */
   isEnded = false;
-  /** Whether the leader that began the snapshot has found no key in the `probe` of its first scan. */
-  isProbeEmpty = false;
   readonly memory: ReadMemory = new ReadMemory();
   readonly #deps: ClientDependencies;
   readonly #reads: TurnReads;
   readonly #version: bigint;
   readonly #isOfPast: true | undefined;
   readonly #pastLeadMs: number | undefined;
+  /** The `probe` of the first scan, if the leader that began the snapshot has found no key there. */
+  #emptyProbe: ByteRange['probe'];
   #pushdown: PushdownScans | undefined;
   #ownLocks: OwnLocks | undefined;
   readonly #passLocks = new Set<bigint>();
@@ -93,14 +93,20 @@ export class SnapshotReader {
       if (answer.response.version !== undefined) {
         const reader = new SnapshotReader(answer.response.version, deps);
         reader.#keepFirstPage(page, answer, time);
-        reader.isProbeEmpty =
+        const isProbeEmpty =
           range.probe !== undefined &&
           answer.response.isProbeEmpty === true &&
           holdsRange(answer.region, clusterKeyOf(range.probe.start), clusterKeyOf(range.probe.end));
+        if (isProbeEmpty) reader.#emptyProbe = range.probe;
         return reader;
       }
     }
     return new SnapshotReader(await time.timestamp(deps.timestamps), deps);
+  }
+
+  /** Whether the `probe` of the first scan is known to have no key. */
+  get isProbeEmpty(): boolean {
+    return this.#emptyProbe !== undefined;
   }
 
   get version(): bigint {
@@ -289,6 +295,9 @@ export class SnapshotReader {
 
   /** The first `limit` pairs of a range, if they have come with the timestamp and are all that a `scan` for so many would give. */
   takeFirstPage(range: ByteRange, limit: number): readonly BytePair[] | undefined {
+    const empty = this.#emptyProbe;
+    if (empty && range.end && compareKeys(empty.start, range.start) <= 0 && compareKeys(range.end, empty.end) <= 0)
+      return [];
     if (this.#firstPage === undefined) return undefined;
     const { page } = this.#firstPage;
     const { region, response } = this.#firstPage.answer;

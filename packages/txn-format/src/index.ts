@@ -33,28 +33,27 @@ export {
   withContent,
   withFixedExpiry,
 } from './entry-value.ts';
-export { bytesOfKind, decodeField, type RowField, type TimeKind, TimePlace, unordered } from './indexes/field-bytes.ts';
+export { foldCase } from './indexes/case-folding.ts';
+export { bytesOfKind, decodeField, type RowField, TimePlace, unordered } from './indexes/field-bytes.ts';
 export { conditionOf, fieldOfCondition } from './indexes/field-condition.ts';
-export { currentWriterFlag, FormerWriters } from './indexes/former-writers.ts';
+export { FormerWriters } from './indexes/former-writers.ts';
 export {
   type Backfill,
   type BuildFailure,
+  catalogFormat,
   catalogFormatOf,
   catalogLimits,
   collectionOfSchemaChange,
-  currentIdOf,
   decodeCatalog,
   decodeSchemaChange,
   encodeCatalog,
   encodeSchemaChange,
-  hasCurrentRows,
-  hidesIndexes,
   type IndexCatalog,
   indexMismatch,
+  isHiddenFromFormer,
   isRebuild,
   maxCollectionNameLength,
   mismatchField,
-  needsCurrentRows,
   type SchemaChange,
   type StoredIndex,
 } from './indexes/index-catalog.ts';
@@ -73,6 +72,14 @@ export { addChangedRows, type ChangedRows, type RowChange } from './indexes/row-
 export { type RowRange, RowSelection } from './indexes/row-selection.ts';
 export { targetsOfRows } from './indexes/row-targets.ts';
 export { isDisplacedTime, type RowTraits, unnotedTraitsOf } from './indexes/row-traits.ts';
+export {
+  currentRowsFormat,
+  hasCurrentRows,
+  markedVersion,
+  type RowsFormat,
+  rowsFormatOf,
+  unmarkedVersion,
+} from './indexes/rows-format.ts';
 export {
   clusterKeyOf,
   compareAsClusterKey,
@@ -184,4 +191,12 @@ export {
 } from './values/kind.ts';
 export { compareValues, identityOf, nanosecondsOf } from './values/order.ts';
 export { fieldAt, hasParts, isFieldPath, isRecord, namesOf, pathOf } from './values/path.ts';
-export { compareTimes, hasOrdinaryYear, type Time, timeOfField, timeOfLimit } from './values/time.ts';
+export {
+  compareTimes,
+  hasOrdinaryYear,
+  leastTimeNumber,
+  lowNumberReason,
+  timeOfField,
+  timeOfLimit,
+} from './values/time.ts';
+export { daysSince1970, mayBeginTime, sortedTextOf, type Time, utcFormBounds, utcFormOf } from './values/time-text.ts';

@@ -11,6 +11,7 @@ import type { Comparable } from '../src/values/kind.ts';
 import { compareValues, identityOf } from '../src/values/order.ts';
 import { isFieldPath, namesOf, pathOf } from '../src/values/path.ts';
 import { timeOfField } from '../src/values/time.ts';
+import { sortedTextOf, textOfSorted } from '../src/values/time-text.ts';
 
 interface Known {
   readonly value: unknown;
@@ -30,11 +31,17 @@ const perDay = 86_400_000n * perMs;
 const floorTo = (time: bigint, unit: bigint) => time - (((time % unit) + unit) % unit);
 
 function knownText(value: string, time?: bigint, isTimeLimit = time !== undefined): Known {
-  return { value, kind: kind.string, place: Array.from(value, (one) => one.codePointAt(0) ?? 0), time, isTimeLimit };
+  const utc = time === undefined ? value : new Date(Number(floorTo(time, perMs) / perMs)).toISOString();
+  const place: (number | bigint)[] = Array.from(
+    time !== undefined && time % perDay === 0n ? utc.slice(0, 10) : utc,
+    (one) => one.codePointAt(0) ?? 0,
+  );
+  if (time !== undefined && time % perMs !== 0n) place.push(0, time);
+  return { value, kind: kind.string, place, time, isTimeLimit };
 }
 
 function knownNumber(value: number | bigint): Known {
-  const time = Math.abs(Number(value)) < 6e13 ? BigInt(Number(value) * 2) * (perMs / 2n) : undefined;
+  const time = value >= 1e11 && value < 6e13 ? BigInt(Number(value) * 2) * (perMs / 2n) : undefined;
   return { value, kind: kind.number, place: [value], time };
 }
 
@@ -95,7 +102,7 @@ const comparables: Known[] = [
   ...[[], [0], [0, 255], [97]].map((place) => ({ value: Buffer.from(place), kind: kind.bytes, place })),
   ...[false, true].map((value) => ({ value, kind: kind.boolean, place: [Number(value)] })),
 ];
-const others = [null, undefined, Number.NaN, new Date(Number.NaN), {}, /a/, new Map(), Temporal.Duration.from('P1D')];
+const others = [null, undefined, Number.NaN, new Date(Number.NaN), {}, /a/, new Map()];
 const all: Known[] = [...comparables, ...others.map((value) => ({ value, kind: kind.none, place: [] }))];
 
 function orderOf(left: Known['place'], right: Known['place']): number {
@@ -113,8 +120,16 @@ type Op = keyof typeof signs;
 const ops = Object.keys(signs) as Op[];
 
 function passes(field: Known, op: Op, limit: Known): boolean {
-  if (!limit.isTimeLimit) return field.kind === limit.kind && signs[op].includes(orderOf(field.place, limit.place));
-  return field.time !== undefined && signs[op].includes(orderOf([field.time], [limit.time as bigint]));
+  if (!limit.isTimeLimit && field.kind === limit.kind) return signs[op].includes(orderOf(field.place, limit.place));
+  return (
+    field.time !== undefined && limit.time !== undefined && signs[op].includes(orderOf([field.time], [limit.time]))
+  );
+}
+
+const isLow = ({ kind: of, value }: Known) => of === kind.number && value !== -Infinity && (value as number) < 1e11;
+
+function refuses(field: Known, op: Op, { kind: of, time }: Known): boolean {
+  return isLow(field) && of !== kind.number && time !== undefined && (op !== 'oneOf' || time < 10n ** 17n);
 }
 
 function conditionOf(path: string, op: Op, { value }: Known): Condition {
@@ -140,13 +155,19 @@ test('values have one order, and equal ones have one identity', async () => {
 test('a limit or a value selects fields of its own kind, and a time selects every time', async () => {
   const property = fc.property(limit, fc.constantFrom(...ops), (one, op) => {
     const matches = sent(conditionOf('x', op, one));
-    expect(all.filter(({ value }) => matches({ x: value }))).toEqual(all.filter((field) => passes(field, op, one)));
+    const judged = all.filter((field) => !refuses(field, op, one));
+    expect(judged.filter(({ value }) => matches({ x: value }))).toEqual(
+      judged.filter((field) => passes(field, op, one)),
+    );
+    for (const { value } of all.filter((field) => refuses(field, op, one)))
+      expect(() => matches({ x: value })).toThrow('below 1e11');
   });
   await fc.assert(property, { ...seeded, numRuns: 600 });
 });
 
+const judged = known.filter((one) => !isLow(one));
 /** Lines, each with one field `b` and a field `a` that may be a list. */
-const lines = fc.array(fc.record({ a: fc.array(known, { maxLength: 3 }), b: known, isSet: fc.boolean() }), {
+const lines = fc.array(fc.record({ a: fc.array(judged, { maxLength: 3 }), b: judged, isSet: fc.boolean() }), {
   maxLength: 4,
 });
 
@@ -251,6 +272,31 @@ test('a text is the time that Temporal reads in it', async () => {
     '2024-01-01T00:00[Mars]',
   ])
     expect(timeOfField(text), text).toBeUndefined();
+});
+
+test('the strings of times sort as the times do, in any year, and a form leads back to its time', async () => {
+  const years = [0n, -62_167_219_200n, 253_402_300_800n].map((seconds) => seconds * 1_000n * perMs);
+  const near = fc.tuple(fc.constantFrom(...years), fc.constantFrom(1n, perMs, perDay), fc.bigInt(-2n, 2n));
+  const time = fc.oneof(
+    fc.bigInt(-(8n * 10n ** 21n), 8n * 10n ** 21n),
+    near.map(([at, unit, count]) => at + unit * count),
+  );
+  const property = fc.property(
+    fc.array(time, { minLength: 8 }),
+    fc.constantFrom('-23:59', '+05:45'),
+    (drawn, timeZone) => {
+      const texts = drawn
+        .toSorted((left, right) => Number(left - right))
+        .map((one) => new Temporal.Instant(one).toString({ timeZone }));
+      expect(texts.toReversed().sort(compareValues)).toEqual(texts);
+      for (const text of texts)
+        expect(timeOfField(textOfSorted(sortedTextOf(text)))).toMatchObject({
+          ...timeOfField(text),
+          isLocal: expect.anything(),
+        });
+    },
+  );
+  await fc.assert(property, seeded);
 });
 
 test('any names make a path that gives them back, and the paths of release 0.8 keep their meaning', async () => {

@@ -11,6 +11,7 @@ import {
   encodeSchemaChange,
   type IndexCatalog,
 } from '../src/indexes/index-catalog.ts';
+import { markedVersion } from '../src/indexes/rows-format.ts';
 
 const index = { id: '7', name: 'email', on: ['email'], unique: true, isReady: false, keys: 'text' } as const;
 const catalog: IndexCatalog = { generation: '7', indexes: [index], dropped: ['3'], failures: [] };
@@ -56,15 +57,30 @@ test('unknown fields and bad failures are left out of a catalog, and its indexes
   expect(decodeCatalog(stored({ ...catalog, ballast: 'x', failures: [null] }))).toEqual(catalog);
 });
 
-test('an index with a kind is stored inside a stand-in, and the schema version in a field of its own', () => {
-  const mixed = { ...catalog, indexes: [index, { ...index, id: '8', name: 'byTag', kind }] };
-  const jsonOf = (one: IndexCatalog) => JSON.parse(Buffer.from(contentOf(encodeCatalog(one))).toString());
-  expect(decodeCatalog(encodeCatalog(mixed))).toEqual(mixed);
-  expect(jsonOf(mixed)).toMatchObject({
-    generation: '1',
-    indexes: [index, { id: '0', name: 'byTag (needs release 0.5)', unique: false }],
-  });
-  expect(jsonOf(catalog)).toEqual({ ...catalog, format: 2 });
+test('the stand-ins of the formats 2 and 3 are read as their indexes', () => {
+  const [byTag, current] = [
+    { ...index, id: '8', name: 'byTag', kind },
+    { ...index, id: `${markedVersion(9n, 4)}` },
+  ];
+  const indexes = [
+    { id: '0', standsFor: byTag },
+    { id: current.id, isReady: true, current },
+  ];
+  const found = decodeCatalog(stored({ ...catalog, generation: '1', schemaVersion: '9', indexes }));
+  expect(found).toEqual({ ...catalog, generation: '9', indexes: [byTag, current] });
+});
+
+test('an index with rows 5 has another name for release 0.9 while it is built, and once a row differs', () => {
+  const namesOf = (more: object) => {
+    const one = { ...catalog, indexes: [{ ...index, id: `${markedVersion(7n, 5)}`, kind, ...more }] };
+    expect(decodeCatalog(encodeCatalog(one))).toEqual(one);
+    return JSON.parse(Buffer.from(contentOf(encodeCatalog(one))).toString()).indexes[0].name;
+  };
+  expect([{}, { isReady: true }, { isReady: true, differsFromFormer: true }].map(namesOf)).toEqual([
+    'email (being built by release 0.10)',
+    'email',
+    'email (needs release 0.10)',
+  ]);
 });
 
 test('the largest catalog within the limits is read back', () => {

@@ -35,6 +35,26 @@ test('the bytes of index rows 3 stay as they are', () => {
   for (const other of [{ at: 1 }, { size: 2 }, { id: '\x01' }]) expect(keysOf({ ...value, ...other })).toEqual([]);
 });
 
+test('the bytes of index rows 4 and 5 stay as they are', () => {
+  const key = Buffer.concat([collectionPrefix('users'), Buffer.from('k')]);
+  const kind = { fields: [plainField, { ...plainField, each: true }], where: [] };
+  const keysOf = (value: object, unique = false) =>
+    ([4, 5] as const).map((format) => {
+      const index = { id: '1', name: 'a', on: ['a', 'b'], unique, keys: 'text', isReady: true, kind } as const;
+      const rows = new IndexRows('users', index, format);
+      const [row] = rows.rowsOf({ key, value: { a: true, ...value }, isJson: true, expiresAtMs: undefined });
+      return row?.name.slice(rows.prefix.length + 1);
+    });
+  for (const [b, form] of [
+    ['2027-02-01T09:00+09:00', '2027-02-01'],
+    ['2027-02-01 09:00', '2027-02-01T09:00:00.000Z'],
+    ['1970-01-01T00:00:00.000000007Z', '1970-01-01T00:00:00.000Z\0\xff08640000000000001000007'],
+  ])
+    expect(keysOf({ b }, true)).toEqual([`\x02${b}\0`, `\x02${form}\0`]);
+  expect(keysOf({}, true)).toEqual([undefined, '\0\0k']);
+  expect(keysOf({ b: [] })).toEqual(['\x0c\0k', '\0\0k']);
+});
+
 test('a row is shown by its fields, whatever their types and their order, but not in an error', () => {
   const value = { a: 'r\0\u001b', b: new Date(86_400_000), c: -2.5, d: Uint8Array.of(0, 255), e: -7n, f: true };
   const on = Object.keys(value);

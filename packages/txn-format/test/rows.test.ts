@@ -122,7 +122,7 @@ test.each(['UTC', 'America/Sao_Paulo', 'Australia/Lord_Howe', 'Pacific/Apia', 'A
     const format = new Intl.DateTimeFormat('sv-SE', { timeZone });
     for (const from of ['1969-12-20', '2011-09-25', '2011-12-20', '2012-02-15']) {
       const times = Array.from({ length: 2_000 }, (_, n) => Date.parse(from) + n * 1_234_567);
-      expect(times.map((ms) => calendar.dayOf(ms))).toEqual(times.map((ms) => format.format(ms)));
+      expect(times.map((ms) => calendar.dayOf(new Date(ms)))).toEqual(times.map((ms) => format.format(ms)));
     }
   },
 );

@@ -3,7 +3,7 @@
 export { allRegionRaftRange, parseRegionKey } from '@flotilla/engine';
 export { gatewayRoutes, toJson } from '@flotilla/etcd-server';
 export { asBuffer, commandMethods, commandOpening, encodeFrame } from '@flotilla/protocol';
-export { collectionPrefix } from '@flotilla/region';
+export { collectionPrefix, indexCatalogKey } from '@flotilla/region';
 export { Connection, FramedCalls } from '@flotilla/rpc';
 export { hostOf, portOf } from '@flotilla/runtime';
 export { openFramedConnection } from '@flotilla/scheduler-client';

@@ -21,6 +21,8 @@ export interface IndexModel {
 
 const padded = (number: number | undefined) => (number === undefined ? [] : [String(number).padStart(3, '0')]);
 
+const inUtc = (time: string | null | undefined) => (time ? new Date(time).toISOString() : '');
+
 const email: IndexModel = {
   name: 'email',
   options: { on: 'email', unique: true },
@@ -58,7 +60,7 @@ const work: IndexModel = {
 const seen: IndexModel = {
   name: 'seen',
   options: { on: ['team', path('seen', 'example.org')] },
-  rowsOf: (user) => padded(user.team).map((first) => `${first} ${user.seen?.['example.org'] ?? ''}`),
+  rowsOf: (user) => padded(user.team).map((first) => `${first} ${inUtc(user.seen?.['example.org'])}`),
   lookupOf: team.lookupOf,
 };
 

@@ -1,6 +1,6 @@
 // What ranges of keys and of indexes share: `equals`, the comparisons of the next part, and the refusal of bounds that cannot work.
 import { compareKeys, prefixEnd, successorOf } from '@flotilla/region';
-import { bytesOfKind, type Kind, kindOf, timeOfLimit } from '@flotilla/txn-format';
+import { bytesOfKind, type Kind, kindOf, timeOfField } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { Comparisons } from './key-range.ts';
 
@@ -114,15 +114,14 @@ export function compared(
   return span;
 }
 
-/** @throws {TransactionError} with code `invalidArgument`. The text of a time goes with other texts and with other times. */
-export function refuseMixedKinds(range: Comparisons<unknown>): void {
+/** @throws {TransactionError} with code `invalidArgument`. With `hasTimes`, a string or a number that is a time also goes with other times. */
+export function refuseMixedKinds(range: Comparisons<unknown>, hasTimes = false): void {
   let possible: string[] | undefined;
   for (const name of comparisons) {
     const part = range[name];
     const kind = kindOf(part);
     if (kind === undefined) continue;
-    const own =
-      typeof part === 'string' && timeOfLimit(part) ? [kindNames.string, kindNames.instant] : [kindNames[kind]];
+    const own = hasTimes && timeOfField(part) ? [kindNames[kind], kindNames.instant] : [kindNames[kind]];
     const shared = possible?.filter((one) => own.includes(one)) ?? own;
     if (shared.length === 0)
       throw invalid(`${name}: expected ${possible?.[0]} as in the other limit, got ${shown(part)}`);

@@ -4,7 +4,7 @@
 // | ------------------------------------------------------------- | ---------------------------------------------------- |
 // | behind a write fence, which only a commit checks              | transactions, which also find the entries            |
 // | `where` on the values of a program's own codec                | the same                                             |
-// | `where`, while a node compares by the rules of release 0.8    | the same                                             |
+// | `where`, while a node compares by the rules of release 0.9    | the same                                             |
 // | no index, or the region of the entry holds its rows           | the leader, a page for each command                  |
 // | otherwise                                                     | a transaction for each page that a leader has found  |
 import { successorOf } from '@flotilla/region';

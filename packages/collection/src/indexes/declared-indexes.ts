@@ -6,7 +6,7 @@ import type { AllEntries, Comparisons } from '../entries/key-range.ts';
 import type { Page, PageOptions } from '../entries/pager.ts';
 import type { FilterOrCount, ListedPage, ListingOptions } from '../rows/listing-calls.ts';
 import type { Widened } from '../rows/operators.ts';
-import type { AggregateCall, IndexedPart, WhereOption } from '../rows/where-calls.ts';
+import type { AggregateCall, IndexedPart, TimeObject, WhereOption } from '../rows/where-calls.ts';
 import type { IndexInfo, IndexOptions, IndexPart, IndexProgress, NoClear } from './index-calls.ts';
 
 /** The indexes of a collection by their names, as its option `indexes` takes them. */
@@ -61,13 +61,13 @@ type PartOfKey<Key, At> = Key extends readonly unknown[]
   ? NonNullable<At extends keyof Key ? Key[At] : Key[number]>
   : IndexPart;
 
-/** A later field of an index that is not unique can be null. */
-type NullAt<Declaration, At> = At extends '0' ? never : Declaration extends { readonly unique: true } ? never : null;
+/** A later field can be null. */
+type NullAt<At> = At extends '0' ? never : null;
 
 /** The types of the fields of a declared index, in their order. */
 export type FieldsOf<Value, Key, Declaration> = Declaration extends { readonly on: infer On }
   ? On extends readonly unknown[]
-    ? { readonly [At in keyof On]: PartOfField<Value, Key, On[At]> | NullAt<Declaration, At> }
+    ? { readonly [At in keyof On]: PartOfField<Value, Key, On[At]> | NullAt<At> }
     : readonly [PartOfField<Value, Key, On>]
   : never;
 
@@ -87,7 +87,10 @@ type First<Fields extends Parts> = Fields extends readonly [...infer Head, unkno
 type Limit<Part> = Widened<Part> | (Part & null) | (Part extends number | bigint ? number | bigint : never);
 
 /** A time is compared with every field that can be one. */
-type Compared<Part> = Limit<Part> | (Part extends boolean | Uint8Array | null ? never : Date | OrderedTemporal);
+type Compared<Part> =
+  | Limit<Part>
+  | (Part extends boolean | Uint8Array | null ? never : Date | OrderedTemporal)
+  | (Part extends TimeObject ? string | number : never);
 
 type Limits<Fields extends Parts> = { readonly [At in keyof Fields]: Limit<Fields[At]> };
 

@@ -72,7 +72,7 @@ export interface IndexInfo {
   readonly state: 'building' | 'ready';
   /** While the index is being built: the entries that the build has read. */
   readonly done?: number;
-  /** True for an index that still has the rows of release 0.8 or earlier. It is rebuilt in the background once all nodes are upgraded. */
+  /** True for an index that still has the rows of an earlier release. It is rebuilt in the background once all nodes are upgraded. */
   readonly needsRebuild?: true;
   /** Names each field in which a build by release 0.8 or earlier has found arrays or objects that give no row, and what stops a rebuild. */
   readonly warnings?: readonly string[];

@@ -6,7 +6,7 @@ import { weightOfRange } from '@flotilla/client/routing';
 import { keyOfText, keyText } from '@flotilla/region';
 import { inMilliseconds } from '@flotilla/runtime';
 import { admit, type BytePair } from '@flotilla/txn-client';
-import { expiryOf, IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
+import { currentRowsFormat, expiryOf, IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
 import {
   callOptions,
   checkOptions,
@@ -16,6 +16,7 @@ import {
 } from '../call-options.ts';
 import type { Home } from '../entries/collection-home.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
+import { isWithin, overlapOf } from '../entries/part-bounds.ts';
 import { refuseInClosures } from '../entries/running-closures.ts';
 import { indexWrites } from '../observed-calls.ts';
 import { checkClearRange } from './clear-range.ts';
@@ -76,7 +77,7 @@ export class CollectionIndexView<Value, Key> extends IndexView<Value, Key, ReadO
       const shape = this.#shape as CollectionShape<unknown, unknown>;
       const stored = await readyIndex(reader, shape.name, this.#name);
       const isDerived = !(await isAnsweredIn(reader, stored, shape, asked));
-      const rows = isDerived ? new IndexRows(shape.name, stored.index, true) : stored;
+      const rows = isDerived ? new IndexRows(shape.name, stored.index, currentRowsFormat) : stored;
       const prefixField = asked === bounds ? 'prefix' : 'equals';
       const range = await rowRange(reader, rows, shape, asked, false, prefixField, 'clear');
       const target = { rows, range, fields: wholeFieldsOf(asked), isDerived };
@@ -108,13 +109,20 @@ async function clearNamed(clearing: Clearing, target: Target, page: readonly Fou
     return rows.rowsOf(indexedEntry(pair)).some((row) => liesIn(target, row, place));
   };
   // A leader compares only the keys of rows, which tell neither variants nor times apart. A row without an expiry is known to be its entry's.
-  const isCertain = range.holds === undefined || page.every(({ value }) => expiryOf(value) === undefined);
-  const isForLeaders = isCertain && !isDerived && rows.variantOf(fields) === '';
-  await clearing.clearKeys(keys, isForLeaders ? range : undefined, isInRange);
+  const piece = range.pieces?.find((one) => one.isExact && page.every(({ key }) => isWithin(one, key)));
+  const isCertain =
+    range.holds === undefined || piece !== undefined || page.every(({ value }) => expiryOf(value) === undefined);
+  const isForLeaders = isCertain && !isDerived && range.admits === undefined && rows.variantOf(fields) === '';
+  await clearing.clearKeys(
+    keys,
+    isForLeaders ? { ...overlapOf(range, piece ?? range), isReverse: false } : undefined,
+    isInRange,
+  );
 }
 
 /** Whether a row is the one that the snapshot had at `foundAt`, or lies in the range at whichever of its places it is stored. */
 function liesIn({ fields, range, rows }: Target, row: Row, foundAt: Uint8Array): boolean {
   if (rows.variantOf(row.parts.slice(0, fields.length)) !== rows.variantOf(fields)) return false;
+  if (range.admits?.(row.parts) === false) return false;
   return rows.rowAt(foundAt, [row]) !== undefined || rows.placesOf(row).every((key) => holdsRow(range, key));
 }

@@ -1,7 +1,7 @@
 import { indexCatalogKey } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { type ReadView, ViewReader } from '@flotilla/txn-client';
-import { decodeCatalog, isRebuild, needsCurrentRows, type StoredIndex } from '@flotilla/txn-format';
+import { decodeCatalog, isRebuild, type StoredIndex } from '@flotilla/txn-format';
 import type { IndexOptions } from './index-calls.ts';
 import { givenFieldsOf, infoOfDefinition } from './index-definition.ts';
 
@@ -11,8 +11,6 @@ export interface IndexCopy {
   /** The kind of keys with which to open the collection for `createIndex`. */
   readonly keys: StoredIndex['keys'];
   readonly options: IndexOptions;
-  /** Whether a cluster with a node of release 0.8 refuses the index. */
-  readonly needsCurrentRows: boolean;
 }
 
 /** The indexes that a collection has in a snapshot, those that are still being built included. */
@@ -23,7 +21,6 @@ export async function indexCopiesIn(snapshot: ReadView<unknown>, collection: str
     return {
       name: index.name,
       keys: index.keys,
-      needsCurrentRows: needsCurrentRows(index),
       options: { on: givenFieldsOf(index), unique, ...(where && { where }) },
     };
   });

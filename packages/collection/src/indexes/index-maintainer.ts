@@ -14,7 +14,6 @@ import type {
 import { type BytePair, maxReadsUnderWay, PreconditionError, TransactionError } from '@flotilla/txn-client';
 import {
   clusterKeyOf,
-  currentWriterFlag,
   decodeCatalog,
   encodeCatalog,
   hasTimeToLive,
@@ -22,6 +21,8 @@ import {
   type IndexedEntry,
   IndexRows,
   indexedEntry,
+  markedVersion,
+  type RowsFormat,
   type StoredIndex,
   unnotedTraitsOf,
   withFixedExpiry,
@@ -98,20 +99,9 @@ export class IndexMaintainer implements IndexUpkeep {
     return isWhole ? namedVersionOf(kept.schemaVersion, kept.indexes) : undefined;
   }
 
-  /**
-   * Whether a leader of release 0.8 might store what an index refuses, by a put of this value or else by a patch. Only an index without rows 4
-   * can have such a leader.
-   */
-  mayEscapeRefusal(key: Uint8Array, value?: Uint8Array): boolean {
-    const mayEscape = (rows: IndexRows) =>
-      value === undefined ? rows.index.unique : rows.refuses(indexedEntry({ key, value }));
-    return this.#keptFor(key)?.indexes.some((rows) => !rows.isCurrent && mayEscape(rows)) === true;
-  }
-
   versionForPatch(key: Uint8Array, writes: OwnWrites): bigint | undefined {
     const kept = this.#keptFor(key);
     if (kept === undefined) return 0n;
-    if (this.mayEscapeRefusal(key)) return undefined;
     // A put may take a unique field that a patch gives up, which only one who works out the rows of both can tell.
     if (kept.indexes.some(({ index }) => index.unique))
       for (const write of writes.byKey.values()) if (this.#keptFor(write.key) === kept) return undefined;
@@ -314,9 +304,9 @@ export class IndexMaintainer implements IndexUpkeep {
   }
 }
 
-/** The schema version as every request names it. Without the flag, a leader takes the client for one that does not know rows 4. */
+/** The schema version as every request names it. Without the mark, a leader takes the client for one of an earlier release. */
 function namedVersionOf(schemaVersion: bigint, indexes: readonly IndexRows[]): bigint {
-  return indexes.some(({ isCurrent }) => isCurrent) ? schemaVersion + currentWriterFlag : schemaVersion;
+  return markedVersion(schemaVersion, Math.max(3, ...indexes.map(({ format }) => format)) as RowsFormat);
 }
 
 /** Only a reader that a program has supplied can lack `getPairs`. */

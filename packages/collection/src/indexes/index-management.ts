@@ -1,22 +1,21 @@
 // Creating, listing and dropping the indexes of a collection.
 
 import { inMilliseconds, isPlainObject } from '@flotilla/runtime';
-import { requireFeature, TransactionError } from '@flotilla/txn-client';
+import { TransactionError } from '@flotilla/txn-client';
 import {
   type BuildFailure,
   catalogLimits,
+  currentRowsFormat,
   hasCurrentRows,
   type IndexCatalog,
   IndexRows,
   isRebuild,
-  needsCurrentRows,
   type SchemaChange,
   type StoredIndex,
 } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { visitEntries } from '../entries/entry-ranges.ts';
-import { withinTime } from '../entries/timed-call.ts';
 import { leasePollMs } from '../lease-watch.ts';
 import { bytesOfText } from '../values/value-codec.ts';
 import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
@@ -25,7 +24,7 @@ import { DuplicateError } from './duplicate-error.ts';
 import type { IndexInfo, IndexOptions, IndexProgress, IndexWorkOptions } from './index-calls.ts';
 import { definitionIn, infoOfDefinition, isSameDefinition, omissionWarnings, optionsText } from './index-definition.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
-import { currentIndexOf, rebuildFailureOf } from './index-rebuild.ts';
+import { newIndexOf, rebuildFailureOf } from './index-rebuild.ts';
 import { allowsCurrentRows } from './rebuild-sweep.ts';
 import { type AdvanceOptions, SchemaChangeRunner, without } from './schema-change.ts';
 
@@ -52,15 +51,13 @@ export async function createIndex(
   const found = (await work.read()).catalog;
   let index = existing(found, wanted, shape);
   if (index?.isReady === true) return infoOf(shape, found, index);
-  if (needsCurrentRows(wanted))
-    await withinTime(deps, limits, async (time) => requireFeature(deps.clusterVersion, 'indexRows', time));
-  const isCurrent = needsCurrentRows(wanted) || (await allowsCurrentRows(deps, limits));
+  const format = (await allowsCurrentRows(deps, limits)) ? currentRowsFormat : 4;
   const report = await reporterOf(deps, shape, options);
   await work.runner.editCatalog((catalog, schemaVersion) => {
     index = existing(catalog, wanted, shape);
     if (index !== undefined) return undefined;
     checkRoom(catalog);
-    index = isCurrent ? currentIndexOf(wanted, schemaVersion) : { ...wanted, id: schemaVersion, isReady: false };
+    index = newIndexOf(wanted, schemaVersion, format);
     return { ...catalog, generation: schemaVersion, indexes: [...catalog.indexes, index] };
   });
   const { id } = index as StoredIndex;
@@ -284,12 +281,12 @@ function failureOf({ failures }: IndexCatalog, rows: IndexRows): TransactionErro
 
 /** Why an index still has the rows of an earlier release, and what to do. */
 function rebuildWarning(shape: Shape, index: StoredIndex, { keys, message }: BuildFailure): string {
-  const place = `Index ${shown(index.name)} of collection ${shown(shape.name)} keeps the rules of release 0.8`;
+  const place = `Index ${shown(index.name)} of collection ${shown(shape.name)} keeps the rules of an earlier release`;
   if (keys === undefined)
     return `${place}, because its rebuild has failed: ${message}. Mend that, drop the index, and create it again.`;
   const stored = [Buffer.from(keys[0], 'base64'), Buffer.from(keys[1], 'base64')] as const;
   const both = new DuplicateError(new IndexRows(shape.name, index), stored).keys.map(shownOwnKey).join(' and ');
-  return `${place}, because it is unique, and the keys ${both} have fields that are now equal, as 5 and 5n are. Change or delete one of them, and the index is rebuilt.`;
+  return `${place}, because it is unique, and the keys ${both} have fields that are now equal, as two spellings of one time are, or 5 and 5n. Change or delete one of them, and the index is rebuilt.`;
 }
 
 function infoOf(shape: Shape, catalog: IndexCatalog, index: StoredIndex, change?: SchemaChange): IndexInfo {

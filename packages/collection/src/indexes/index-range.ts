@@ -7,11 +7,13 @@ import {
   isComparable,
   type Kind,
   kindOf,
+  lowNumberReason,
   type Row,
-  timeOfLimit,
+  timeOfField,
 } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
+import type { Comparisons } from '../entries/key-range.ts';
 import {
   compared,
   comparisons,
@@ -29,10 +31,12 @@ import {
 } from '../entries/part-bounds.ts';
 import type { IndexRange, IndexValue } from './index-calls.ts';
 import { checkedFields } from './index-row.ts';
-import { type TimeSelection, timeSelectionOf } from './time-pieces.ts';
+import { beginningOf, type TimeSelection, timeSelectionOf } from './time-bounds.ts';
 
 /** A range of rows. With a limit that is a time, it has only the rows that `holds` tells. */
 export interface RowRange extends StoredRange, Partial<TimeSelection> {
+  /** Tells the rows by the fields of their entries, where their keys cannot. */
+  readonly admits?: ((parts: Row['parts']) => boolean) | undefined;
   /** The rows in ascending order, where they were worked out from the entries and are not stored. */
   readonly derived?: readonly Pick<Row, 'key' | 'value'>[] | undefined;
   /** Whether one of the derived rows is stored at another key, or not at all. */
@@ -91,7 +95,7 @@ export async function rowRange<Key>(
   call?: 'clear',
 ): Promise<RowRange> {
   const { after, end, prefix, start } = range;
-  const { name, on, unique } = rows.index;
+  const { name, on } = rows.index;
   const place = () => `index ${shown(name)} of collection ${shown(shape.name)}`;
   const fieldsOf = (field: string, parts: readonly unknown[]) => checkedFields(rows, shape, field, parts);
   const keyOf = (field: string, bound: unknown, mayHaveKey: boolean): Uint8Array => {
@@ -112,31 +116,26 @@ export async function rowRange<Key>(
   };
   const equal =
     prefix === undefined || typeof prefix === 'string' ? undefined : spanOfParts(keyOf(prefixField, prefix, false));
-  const beginning = typeof prefix === 'string' ? rows.keyOfBeginning(prefix) : rows.prefix;
+  const beginning = typeof prefix === 'string' ? beginningOf(rows, prefix) : undefined;
   const first = fieldsOf(prefixField, wholeFieldsOf(range));
   const kindSpanAt = (parts: readonly unknown[], field: string): Span => {
     const fields = fieldsOf(field, parts);
     const last = fields.at(-1);
-    const kind = typeof last === 'bigint' && !rows.isCurrent ? 'bigint' : (kindOf(last) as Kind);
+    const kind = typeof last === 'bigint' && rows.format === 3 ? 'bigint' : (kindOf(last) as Kind);
     return spanOfKind(rows.keyOf(fields.slice(0, -1)), kind, rows.kinds[parts.length - 1]?.descending);
   };
-  const times: { -readonly [Name in (typeof comparisons)[number]]?: Comparable } = {};
-  const others: { -readonly [Name in (typeof comparisons)[number]]?: unknown } = {};
-  for (const field of comparisons) {
-    const limit = range[field];
-    if (limit === undefined) continue;
-    if (first.length === on.length) throw invalid(`${field}: equals has all fields of ${place()}, so none follows`);
-    if (isComparable(limit) && timeOfLimit(limit) !== undefined) times[field] = limit;
-    else others[field] = limit;
-  }
-  const whole = equal ?? { start: beginning, end: prefixEnd(beginning) };
+  const limited = comparisons.find((field) => range[field] !== undefined);
+  if (limited !== undefined && first.length === on.length)
+    throw invalid(`${limited}: equals has all fields of ${place()}, so none follows`);
+  const { others, times } = limitsIn(range);
+  const whole = equal ?? beginning ?? { start: rows.prefix, end: prefixEnd(rows.prefix) };
   const within = compared(whole, others, {
     spanOf: (field, part) => spanOfParts(keyOf(field, [...first, part], false)),
     kindSpanOf: (part) => kindSpanAt([...first, part], prefixField),
     isDescending: rows.kinds[first.length]?.descending,
   });
   const hasTimes = Object.keys(times).length > 0;
-  if (hasTimes) refuseMixedKinds(range);
+  if (hasTimes) refuseMixedKinds(range, true);
   const boundOf = async (field: string, bound: unknown): Promise<Uint8Array> => {
     const key = await placeOf(field, bound);
     const isText = equal === undefined && typeof partsIn(bound)[0] === 'string';
@@ -152,7 +151,7 @@ export async function rowRange<Key>(
     const parts = partsIn(after);
     span = overlapOf(span, {
       ...span,
-      start: !unique && parts.length === on.length ? spanOfParts(key).end : successorOf(key),
+      start: parts.length === on.length && !rows.isUnique(parts) ? spanOfParts(key).end : successorOf(key),
     });
     if (parts.length > 1 && parts.at(-1) === Number.POSITIVE_INFINITY)
       skippedEnd = spanOfParts(keyOf('after', parts.slice(0, -1), false)).end;
@@ -162,16 +161,41 @@ export async function rowRange<Key>(
   for (const field of range.gte === null || partsIn(start).at(-1) === null ? [] : places) {
     const parts = range[field] === undefined ? [] : partsIn(range[field]);
     // A bound that names one row goes on behind an earlier read, and so with rows of every kind.
-    const goesOn = call !== 'clear' && field === (isReverse ? 'end' : 'after') && unique && parts.length === on.length;
+    const goesOn =
+      call !== 'clear' && field === (isReverse ? 'end' : 'after') && parts.length === on.length && rows.isUnique(parts);
     const last = parts.at(-1) ?? null;
     if (last === null || goesOn || parts.length > on.length) continue;
     const before = keyOf(field, parts.slice(0, -1), false);
     span = withinKind(span, { isEnd: field === 'end', before, last, kind: kindSpanAt(parts, field) });
   }
-  const stored = { ...span, isReverse, ...(hasTimes && timeSelectionOf(rows, first, times, shape.hasJsonValues)) };
+  const stored = {
+    ...span,
+    isReverse,
+    admits: beginning?.admits,
+    ...(hasTimes && timeSelectionOf(rows, first, times, shape.hasJsonValues)),
+  };
   // A range that stays within the value does not mean to skip it: `Infinity` is the top of a descending field.
   if (skippedEnd === undefined || compareKeys(stored.end, skippedEnd) <= 0) return stored;
   return { ...stored, inspect: (found) => refuseUnskipped(found, skippedEnd, place) };
+}
+
+/** The comparisons of a range, divided into those with a time and the others. */
+function limitsIn(range: Comparisons<unknown>) {
+  const times: { -readonly [Name in (typeof comparisons)[number]]?: Comparable } = {};
+  const others: { -readonly [Name in (typeof comparisons)[number]]?: unknown } = {};
+  for (const name of comparisons) {
+    const limit = range[name];
+    if (timeOfField(limit) !== undefined) times[name] = limit as Comparable;
+    else others[name] = limit;
+  }
+  return { others, times };
+}
+
+/** The error for a lookup between times that has met an entry among its `lowNumbers`. */
+export function lowNumberError({ collection, index }: IndexRows): Error {
+  return invalid(
+    `in index ${shown(index.name)} of collection ${shown(collection)}, a time is compared with a field that is ${lowNumberReason}`,
+  );
 }
 
 /** `Infinity` does skip numbers and strings in an ascending field, and programs may rely on that. */

@@ -1,12 +1,20 @@
 // What a client adds to `IndexRows`: the errors for fields and entries that an index cannot hold.
 import { types } from 'node:util';
-import { asWrittenInJson, type IndexedEntry, type IndexRows, type Row, type RowField } from '@flotilla/txn-format';
+import {
+  asWrittenInJson,
+  type IndexedEntry,
+  type IndexRows,
+  type Row,
+  type RowField,
+  sortedTextOf,
+} from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import { CollectionShape } from '../entries/collection-shape.ts';
 import { arrayFlaw, unorderedFlaw } from './index-definition.ts';
 
 /**
- * The first fields of an index as a caller has given them in `argument`, with long integers as the rows of JSON have them.
+ * The first fields of an index as a caller has given them in `argument`, with long integers as the rows of JSON have them. Earlier rows
+ * answer a lookup only where all their times are in the form of UTC, so a time gets that form.
  *
  * @throws {TransactionError} with code `invalidArgument` for what the index cannot hold.
  */
@@ -18,18 +26,15 @@ export function checkedFields(
 ): readonly RowField[] {
   if (!rows.canHold(fields)) {
     const field = fields[rows.misfitIn(fields)];
-    const hint =
-      field === null
-        ? '; only a field with nulls: true, or a later field of an index that is not unique, holds null'
-        : '';
+    const hint = field === null ? '; only a field with nulls: true, or a later field of an index, holds null' : '';
     const wanted = 'a string, a number, a bigint, a boolean, bytes, a Date or a Temporal value';
     throw invalid(`${argument}: expected ${wanted}, got ${shown(field)}${hint}`);
   }
-  if (!hasJsonValues) return fields;
   return fields.map((field, at) => {
-    if (field === null || rows.kinds[at]?.keyPart !== undefined) return field;
-    if (typeof field === 'number') return rows.isCurrent ? asWrittenInJson(field) : field;
-    if (typeof field === 'bigint') return rows.isCurrent ? field : Number(field);
+    if (typeof field === 'string') return rows.isCurrent ? field : sortedTextOf(field);
+    if (!hasJsonValues || field === null || rows.kinds[at]?.keyPart !== undefined) return field;
+    if (typeof field === 'number') return rows.format > 3 ? asWrittenInJson(field) : field;
+    if (typeof field === 'bigint') return rows.format > 3 ? field : Number(field);
     if (typeof field !== 'object') return field;
     const place = `index ${shown(rows.index.name)} of collection ${shown(rows.collection)}`;
     const cause = `the values are JSON, so no field is ${types.isDate(field) ? 'a Date' : types.isUint8Array(field) ? 'bytes' : 'a Temporal value'}`;

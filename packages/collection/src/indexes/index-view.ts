@@ -4,7 +4,14 @@ import { indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
 import { inMilliseconds, isPlainObject } from '@flotilla/runtime';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
-import { decodeCatalog, IndexRows, isRebuild, type RowField, RowSelection } from '@flotilla/txn-format';
+import {
+  currentRowsFormat,
+  decodeCatalog,
+  IndexRows,
+  isRebuild,
+  type RowField,
+  RowSelection,
+} from '@flotilla/txn-format';
 import { checkOptions, checkRange, invalid, type ReadOptions, shown, throwIfCancelled } from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
@@ -432,7 +439,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     const options = checkOptions(call, givenOptions, this.#source.options);
     const known = this.#source.knownIndexes?.get(this.#knownAs);
     const isLikeKnown = known?.rows.kinds.length === fields.length && known.rows.canHold(fields);
-    const isUnique = isLikeKnown && known.rows.index.unique && this.#readsStored(known.rows, bounds);
+    const isUnique = isLikeKnown && known.rows.isUnique(fields) && this.#readsStored(known.rows, bounds);
     const unique = isUnique ? known.rows : undefined;
     const fieldsIn = (rows: IndexRows) => checkedFields(rows, this.#shape, call, fields);
     if (known !== undefined && unique?.variantOf(fields) === '') {
@@ -454,6 +461,10 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     if (fields.length < on.length) {
       throw invalid(`${call}: index ${shown(name)} has the fields ${shown(on)}, got ${shown(given)}; scan takes fewer`);
     }
+    if (rows.index.unique && !rows.isUnique(fields))
+      throw invalid(
+        `${call}: in the unique index ${shown(name)}, many entries may lack a field, so null names none of them; scan finds them`,
+      );
     if (id === unique?.index.id || !rows.fits({ key: range.start })) return undefined;
     if (rows.index.unique && (range.derived ?? ownRowsOf(reader.ownWrites, rows)) === undefined)
       return uniqueEntry(reader, rows, this.#shape, fieldsIn(rows));
@@ -478,7 +489,7 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
     if (
       !(stored.isCurrent || (await isAnsweredIn(reader, stored, shape as CollectionShape<unknown, unknown>, bounds)))
     ) {
-      const rows = new IndexRows(stored.collection, stored.index, true);
+      const rows = new IndexRows(stored.collection, stored.index, currentRowsFormat);
       const range = await rowRange(reader, rows, shape, bounds, isReverse, prefixField);
       return { rows, range: await withDerivedRows(reader, shape as CollectionShape<unknown, unknown>, rows, range) };
     }
@@ -514,8 +525,8 @@ export class IndexView<Value, Key, Options> implements IndexLookups<Value, Key, 
       const shape = this.#shape as CollectionShape<unknown, Key>;
       const range = await rowRange(noSnapshot, rows, shape, bounds, isReverse, prefixField);
       const { pairs, range: scanned } = firstOf(range, rows);
-      const { end, start, withEntries } = likelyPartOf(range, scanned as StoredRange);
-      return { rows, range, first: { pairs, range: { start, end, isReverse, withEntries, withCatalog: true } } };
+      const { end, probe, start, withEntries } = likelyPartOf(range, scanned as StoredRange);
+      return { rows, range, first: { pairs, range: { start, end, isReverse, withEntries, withCatalog: true, probe } } };
     } catch (error) {
       if (error instanceof TransactionError) return undefined;
       throw error;

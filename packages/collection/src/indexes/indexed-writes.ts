@@ -32,16 +32,13 @@ type Setback = 'indexes' | 'obstacle';
  * | case                                                         | path                              | in                  |
  * | ------------------------------------------------------------ | --------------------------------- | ------------------- |
  * | behind a write fence, or after an obstacle                   | an ordinary transaction           | this file           |
- * | a leader of release 0.8 might store what an index refuses    | an ordinary transaction           | this file           |
  * | no setback, and no index is known                            | the leader decides                | `entry-calls.ts`    |
  * | no setback, and one region holds the entries and their rows  | the leader decides, with the rows | `entry-calls.ts`    |
  * | the client has a write id                                    | a transaction without a snapshot  | `precondition-write.ts` |
  * | otherwise                                                    | an ordinary transaction           | this file           |
  */
-function writePathOf(deps: IndexDependencies, { key, op, value }: EntryWrite, setback: Setback | undefined): WritePath {
+function writePathOf(deps: IndexDependencies, { key, value }: EntryWrite, setback: Setback | undefined): WritePath {
   if (setback === 'obstacle' || writeFencesOf(deps).length > 0) return { type: 'transaction' };
-  if (op === kvrpcpb.EntryOp.PutEntry && deps.indexes.mayEscapeRefusal(key, value)) return { type: 'transaction' };
-  if (op === kvrpcpb.EntryOp.PatchEntry && deps.indexes.mayEscapeRefusal(key)) return { type: 'transaction' };
   if (setback === undefined) {
     const schemaVersion = deps.indexes.versionForLeader(key, value?.length ?? 0);
     if (schemaVersion !== undefined || !deps.indexes.covers(key)) return { type: 'leader', schemaVersion };

@@ -1,5 +1,5 @@
-// Finds the indexes that need a rebuild. Any may turn up later, from a backup or from a client of release 0.8, so this is done again and again.
-import { isRestoring, requireFeature, TransactionError } from '@flotilla/txn-client';
+// Finds the indexes that need a rebuild. Any may turn up later, from a backup or from a client of release 0.9, so this is done again and again.
+import { hasFeature, isRestoring } from '@flotilla/txn-client';
 import { hasCurrentRows, isRebuild } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import { listIndexedCollections } from '../entries/entry-ranges.ts';
@@ -12,20 +12,14 @@ const bytesPerShortRun = 1024 * 1024;
 /** A failure may take the time of a call, and others wait for the sweep. */
 const maxFailures = 8;
 
-/** Whether all nodes can keep rows 4. */
-export async function allowsCurrentRows(deps: ConfinedDependencies, limits: CollectionCallOptions): Promise<boolean> {
-  try {
-    await withinTime(deps, limits, async (time) => requireFeature(deps.clusterVersion, 'indexRows', time));
-    return true;
-  } catch (error) {
-    if (error instanceof TransactionError && error.code === 'unsupported') return false;
-    throw error;
-  }
+/** Whether all nodes can keep rows 5. */
+export function allowsCurrentRows(deps: ConfinedDependencies, limits: CollectionCallOptions): Promise<boolean> {
+  return withinTime(deps, limits, (time) => hasFeature(deps.clusterVersion, 'indexRows', time));
 }
 
 /**
  * Begins the rebuilds that are due, which the nodes then carry out. With `finishes` the caller does that itself, whoever else is at work.
- * Resolves with `'notYet'` while a node is of release 0.8, or a restore is under way.
+ * Resolves with `'notYet'` while a node is of release 0.9, or a restore is under way.
  */
 export async function rebuildIndexes(
   deps: ConfinedDependencies,

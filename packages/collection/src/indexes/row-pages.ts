@@ -1,10 +1,10 @@
 // Reads the rows of a lookup, a page at a time.
 import { compareKeys, successorOf } from '@flotilla/region';
 import type { BytePair, PairReader } from '@flotilla/txn-client';
-import type { Condition, IndexRows } from '@flotilla/txn-format';
+import { type Condition, type IndexRows, indexedEntry } from '@flotilla/txn-format';
 import type { StoredRange } from '../entries/collection-shape.ts';
-import { isEmptySpan, isWithin, overlapOf } from '../entries/part-bounds.ts';
-import type { RowRange } from './index-range.ts';
+import { isEmptySpan, isWithin, overlapOf, type Span } from '../entries/part-bounds.ts';
+import { lowNumberError, type RowRange } from './index-range.ts';
 import { type OwnRows, ownRowsOf } from './own-rows.ts';
 
 /** A row, which may have outlived its entry. */
@@ -32,10 +32,21 @@ export async function* pagesOf(reader: PairReader, range: StoredRange, first: nu
   }
 }
 
-/** The part of `rest` with which a lookup begins its snapshot. */
-export function likelyPartOf({ pieces }: RowRange, rest: StoredRange): StoredRange {
-  const piece = pieces?.find(({ isLikely }) => isLikely);
-  return piece === undefined ? rest : { ...rest, ...overlapOf(rest, piece) };
+/**
+ * The part of `rest` with which a lookup begins its snapshot. Where the other pieces lie on one side of that, the same request finds out
+ * that they are empty.
+ */
+export function likelyPartOf(range: RowRange, rest: StoredRange): StoredRange {
+  const { lowNumbers, pieces = [] } = range;
+  const likely = pieces.find(({ isLikely }) => isLikely);
+  if (likely === undefined) return rest;
+  const part = { ...rest, ...overlapOf(rest, likely) };
+  const others = [...pieces.filter((one) => one !== likely), ...(lowNumbers ? [lowNumbers] : [])]
+    .map((one) => overlapOf(range, one))
+    .filter((one) => !isEmptySpan(one))
+    .sort((left, right) => compareKeys(left.start, right.start));
+  const probe = others[0] && { start: others[0].start, end: (others.at(-1) as Span).end };
+  return probe !== undefined && isEmptySpan(overlapOf(probe, likely)) ? { ...part, probe } : part;
 }
 
 /** The rows of a range, with those of a transaction's own writes in their places. */
@@ -47,7 +58,31 @@ export function rowPages(
 ): AsyncGenerator<readonly FoundRow[]> {
   if (range.derived !== undefined) return derivedPages(range.derived, reading);
   const own = ownRowsOf(reader.ownWrites, rows);
-  return own === undefined ? storedPages(reader, range, reading) : withOwnRows(reader, rows, own, range, reading);
+  const pages =
+    own === undefined ? storedPages(reader, range, reading) : withOwnRows(reader, rows, own, range, reading);
+  const low = range.lowNumbers && overlapOf(range, range.lowNumbers);
+  return low === undefined || isEmptySpan(low) ? pages : unlessAnyIn({ ...low, isReverse: false }, reader, rows, pages);
+}
+
+/** The pages, once no entry has been found among the low numbers. The look at those shares a request with the first page. */
+async function* unlessAnyIn(
+  low: StoredRange,
+  reader: PairReader,
+  rows: IndexRows,
+  pages: AsyncGenerator<readonly FoundRow[]>,
+) {
+  const refuse = async () => {
+    for await (const page of rowPages(reader, rows, low, { rest: low, first: 1, most: 256 })) {
+      // A row may have outlived its entry.
+      const pairs = page.length === 0 ? [] : await reader.readPairs(page.map(({ value }) => rows.entryKeyOf(value)));
+      const found = pairs.flatMap((pair) => rows.rowsOf(pair && indexedEntry(pair)));
+      if (found.some(({ key }) => isWithin(low, key))) throw lowNumberError(rows);
+    }
+  };
+  const [first] = await Promise.all([pages.next(), refuse()]);
+  if (first.done === true) return;
+  yield first.value;
+  yield* pages;
 }
 
 function storedPages(reader: PairReader, range: RowRange, reading: Reading): AsyncGenerator<readonly FoundRow[]> {
@@ -57,7 +92,11 @@ function storedPages(reader: PairReader, range: RowRange, reading: Reading): Asy
 }
 
 /** Most pieces are empty. Their first pages are asked for together, and so share a request. */
-async function* pagesOfPieces(reader: PairReader, { holds, pieces = [] }: RowRange, { first, most, rest }: Reading) {
+async function* pagesOfPieces(
+  reader: PairReader,
+  { holds, inspect, pieces = [] }: RowRange,
+  { first, most, rest, where }: Reading,
+) {
   const parts = (rest.isReverse ? pieces.toReversed() : pieces)
     .map(({ isExact, isLikely, ...piece }) => {
       const { end, start } = overlapOf(rest, piece);
@@ -77,7 +116,8 @@ async function* pagesOfPieces(reader: PairReader, { holds, pieces = [] }: RowRan
       left = behind(left, page[size - 1]);
       if (left === undefined) break;
       size = wanted.length === 0 ? skippedPerPage : Math.min(4 * size, most);
-      page = await reader.readPage({ ...left, withEntries: wanted.length === 0 ? undefined : rest.withEntries }, size);
+      const withEntries = wanted.length === 0 ? undefined : rest.withEntries;
+      page = await reader.readPage({ ...left, withEntries, where: inspect === undefined ? where : undefined }, size);
     }
   }
 }

@@ -1,5 +1,11 @@
 import type { BytePair, PairReader } from '@flotilla/txn-client';
-import { type Condition, type RowCondition, type RowSelection, rowConditionOf } from '@flotilla/txn-format';
+import {
+  type Condition,
+  type RowCondition,
+  type RowSelection,
+  RowWorkError,
+  rowConditionOf,
+} from '@flotilla/txn-format';
 import { selectedPairs } from '../rows/selected-reads.ts';
 import type { Selector } from '../rows/where.ts';
 import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
@@ -32,7 +38,7 @@ export class RowReading {
     const certain: FoundRow[] = [];
     const doubtful: FoundRow[] = [];
     for (const row of found) {
-      const meets = this.#condition === undefined || this.#condition.test(row.key);
+      const meets = this.#meets(row);
       if (meets !== false) (meets === true && this.#selection.isCertain(row) ? certain : doubtful).push(row);
     }
     return { certain, doubtful };
@@ -41,11 +47,21 @@ export class RowReading {
   /** The entries that rows give, in the order of the rows. Each is checked and decoded when the caller takes it. */
   async entriesOf(found: readonly FoundRow[]): Promise<Generator<FoundEntry, undefined>> {
     const [reader, selection, selector] = [this.#reader, this.#selection, this.#selector];
-    const open = found.filter((row) => !selection.isRepeat(row) && this.#condition?.test(row.key) !== false);
+    const open = found.filter((row) => !selection.isRepeat(row) && this.#meets(row) !== false);
     const keys = open.map(({ value }) => selection.rows.entryKeyOf(value));
     const pairs =
       keys.length === 0 ? [] : await (selector ? selectedPairs(reader, keys, selector) : reader.readPairs(keys));
     return this.#entriesGivenBy(open, pairs);
+  }
+
+  /** `undefined` if only the entry can tell. That goes for a row that the condition refuses too, since it may have outlived its entry. */
+  #meets({ key }: FoundRow): boolean | undefined {
+    try {
+      return this.#condition === undefined || this.#condition.test(key);
+    } catch (error) {
+      if (error instanceof RowWorkError) return undefined;
+      throw error;
+    }
   }
 
   *#entriesGivenBy(

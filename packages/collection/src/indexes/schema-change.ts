@@ -144,7 +144,7 @@ export class SchemaChangeRunner {
       const repaired = await withoutRepaired(state.catalog, this.#collection.name, tx);
       const catalog = withNextRebuild(repaired, tx.nextSchemaVersion);
       if (catalog === state.catalog && catalog.indexes.every(({ isReady }) => isReady)) return undefined;
-      // A client of release 0.8 takes an index with rows 4 for ready, and so may have deleted the record of its build.
+      // A client of release 0.9 takes a hidden index for ready, and so may have deleted the record of its build.
       return { catalog, change: { runner: 0, enforcedVersion: '0' } };
     });
   }

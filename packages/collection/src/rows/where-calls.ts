@@ -66,13 +66,14 @@ export type IndexedPart<Value, Path, IsEach> = Extract<
   Comparable
 >;
 
-type TimeObject = Date | (OrderedTemporal & { readonly [Symbol.toStringTag]: `Temporal.${DatedName}` });
+/** An object that is a time. */
+export type TimeObject = Date | (OrderedTemporal & { readonly [Symbol.toStringTag]: `Temporal.${DatedName}` });
 type DatedName = 'Instant' | 'ZonedDateTime' | 'PlainDate' | 'PlainDateTime';
 
 /** What a field of this type can be compared with. A string or a number may be a time, unless its type names its values. */
 type Alike<Part> =
   | Part
-  | (Part extends TimeObject ? TimeObject | string : never)
+  | (Part extends TimeObject ? TimeObject | string | number : never)
   | (string extends Part ? TimeObject : never)
   | (number extends Part ? bigint | TimeObject : never)
   | (bigint extends Part ? number : never);

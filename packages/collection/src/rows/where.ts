@@ -42,10 +42,13 @@ export function selectorOf(shape: ValueShape, range: object): Selector | undefin
   if (condition === undefined) return undefined;
   if (!shape.hasOwnCodec) {
     const matches = matcherOf(condition);
-    return { condition, matches: ({ value }) => matches(value) };
+    return { condition, matches: ({ value }) => withinRowLimits(() => matches(value)) };
   }
   const matches = valueMatcherOf(condition);
-  return { condition: undefined, matches: ({ key, value }) => matches(shape.decode(key, value)) };
+  return {
+    condition: undefined,
+    matches: ({ key, value }) => withinRowLimits(() => matches(shape.decode(key, value))),
+  };
 }
 
 /** As `selectorOf`, for the condition itself. It shares nothing with the caller's objects. */

@@ -1,12 +1,14 @@
 // Days and times as ISO 8601 writes them.
 
-import { timeOfField, timeOfLimit } from '@flotilla/txn-format';
+import { timeOfField } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 
 /** The date of a day in UTC, or of a time with its zone; `undefined` for anything else. */
 export function dateOfIso(text: unknown): Date | undefined {
-  if (typeof text !== 'string' || timeOfLimit(text)?.isLocal === true) return undefined;
-  const date = new Date(timeOfField(text)?.ms ?? Number.NaN);
+  if (typeof text !== 'string') return undefined;
+  const time = timeOfField(text);
+  if (time?.isLocal === true && /\d[T ]\d/i.test(text)) return undefined;
+  const date = new Date(time?.ms ?? Number.NaN);
   return Number.isNaN(date.getTime()) ? undefined : date;
 }
 

@@ -8,7 +8,6 @@ import {
   fieldAt,
   isComparable,
   isRecord,
-  keptTemporalNameOf,
   kindOf,
   namesOf,
   pathOf,
@@ -26,8 +25,6 @@ export function misfitOfWhere(collection: string, where: unknown, contents: read
     const found = values.flatMap((value) => fieldAt(value, namesOf(path)));
     const stored = found.filter(isComparable);
     const what = path === '' ? 'the value' : `the field ${shown(path)}`;
-    if (stored.length === 0 && found.some((one) => keptTemporalNameOf(one) === 'Duration'))
-      return `In collection ${shown(collection)} ${what} is stored as a Temporal.Duration, which has no order and matches no value.`;
     const fits = ({ operand }: Operand) => stored.map(comparisonWith(operand)).some((order) => !Number.isNaN(order));
     const [[field], [first]] = [stored, operands];
     if (field === undefined || first === undefined || operands.some(fits)) continue;

@@ -85,16 +85,24 @@ function decodedOrLeft(stored: Uint8Array): unknown {
 function cellReaderOf(source: ColumnSource): CellReader {
   if (source.type === 'group') {
     if (groupReaders.size >= maxGroupReaders) groupReaders.clear();
-    return groupReaders.getOrInsertComputed(nameOfSource(source), () => {
-      const groupOf = groupReaderOf(source.grouping);
-      return (key, value) => {
-        const group = groupOf(key, value);
-        return group === undefined ? unusual : group;
-      };
-    });
+    return groupReaders.getOrInsertComputed(nameOfSource(source), () => groupCellReaderOf(source.grouping));
   }
   const read = source.type === 'elements' ? elementCellReaderOf(source) : valueReaders(source.path);
   return source.type !== 'time' ? (_key, value) => read(value) : (_key, value) => asDate(read(value));
+}
+
+/** A chunk has cells for all its rows, and only a query that selects a row may fail on it. */
+function groupCellReaderOf(grouping: Grouping): CellReader {
+  const groupOf = groupReaderOf(grouping);
+  return (key, value) => {
+    try {
+      const group = groupOf(key, value);
+      return group === undefined ? unusual : group;
+    } catch (error) {
+      if (error instanceof RowWorkError) return unusual;
+      throw error;
+    }
+  };
 }
 
 function asDate(found: unknown): unknown {

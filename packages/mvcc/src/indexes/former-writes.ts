@@ -1,6 +1,5 @@
-// Checks the writes that clients of release 0.8 make beside indexes with rows 4. See `former-writers.ts` of `txn-format`.
+// Checks the writes that clients of release 0.9 make beside indexes with rows 5. See `former-writers.ts` of `txn-format`.
 import { errorpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
 import { decodeCatalog, FormerWriters, hasCurrentRows, IndexRows, indexedEntry } from '@flotilla/txn-format';
 
 /** One entry with its stored values before and after a write. */
@@ -13,24 +12,16 @@ export interface EntryReplacement {
 interface Checks {
   readonly schemaVersion: bigint;
   readonly indexes: readonly FormerWriters[];
-  readonly readAtMs: number;
 }
 
 /** A store forgets all catalogs when it has read so many bytes of them. */
 const maxBytes = 32 * 1024 * 1024;
 const bytesPerCatalog = 4 * 1024;
-/** A catalog notes the traits of rows without a new schema version. So only a recent one refuses a write. */
-const recentMs = 1_000;
 
 /** The indexes of the collections to which such clients write. */
 export class FormerWrites {
-  readonly #clock: Runtime['clock'];
   readonly #checks = new Map<string, Checks>();
   #bytes = 0;
-
-  constructor(clock: Runtime['clock']) {
-    this.#clock = clock;
-  }
 
   /** Takes in a catalog that has at least this schema version. */
   note(collection: string, schemaVersion: bigint, catalog: Uint8Array | undefined): void {
@@ -41,7 +32,7 @@ export class FormerWrites {
     this.#bytes += bytesPerCatalog + (catalog?.length ?? 0);
     const current = decodeCatalog(catalog).indexes.filter(hasCurrentRows);
     const indexes = current.map((index) => new FormerWriters(new IndexRows(collection, index)));
-    this.#checks.set(collection, { schemaVersion, indexes, readAtMs: this.#clock.monotonicMs() });
+    this.#checks.set(collection, { schemaVersion, indexes });
   }
 
   /** The refusal of a write, or `'unknown'` until the catalog has been noted. */
@@ -52,9 +43,8 @@ export class FormerWrites {
     const [before, after] = [write.before, write.after].map((value) => value && indexedEntry({ key, value }));
     const unkept = checks.indexes.find((index) => !index.canWrite(before, after));
     if (unkept === undefined) return undefined;
-    if (this.#clock.monotonicMs() - checks.readAtMs > recentMs) return 'unknown';
     const place = `index ${JSON.stringify(unkept.rows.index.name)} of collection ${JSON.stringify(collection)}`;
-    const message = `this version of the client cannot keep the rows that the entry has in ${place}; upgrade the client to release 0.9 or later`;
+    const message = `this version of the client cannot keep the rows that the entry has in ${place}; upgrade the client to release 0.10 or later`;
     return errorpb.Error.create({ message, invalidRequest: { field: 'index_rows', reason: message } });
   }
 }

@@ -2,7 +2,7 @@
 //
 //   version of the region (8 bytes)   cluster id (8)   schema version (8)   indexes (1)   collection prefix
 //
-// The byte for the indexes is 0 without any, 2 if one has rows 4, and otherwise 1.
+// The byte for the indexes is 0 without any, 3 if one has rows 5, and otherwise 1. Release 0.9 writes 2 for rows 4.
 //
 // With the cluster's id, the record counts as missing after a restore too.
 //
@@ -17,7 +17,7 @@ export interface Schema {
   readonly version: bigint;
   /** Without indexes, a writer that keeps none passes too. */
   readonly hasIndexes: boolean;
-  /** Whether an index has rows 4, so that the writes of release 0.8 have to be checked. */
+  /** Whether an index has rows 5, so that the writes of release 0.9 have to be checked. */
   readonly hasCurrentRows: boolean;
 }
 
@@ -35,7 +35,7 @@ export function readSchema(view: RegionView, clusterId: number, prefix: string):
   return {
     version: content.readBigUInt64BE(schemaVersionAt),
     hasIndexes: indexes !== 0,
-    hasCurrentRows: indexes === 2,
+    hasCurrentRows: indexes === 3,
   };
 }
 
@@ -51,7 +51,7 @@ export function recordSchema(
   const content = Buffer.allocUnsafe(prefixAt + prefix.length);
   content.writeDoubleBE(clusterId);
   content.writeBigUInt64BE(schema.version, schemaVersionAt);
-  content[hasIndexesAt] = schema.hasCurrentRows ? 2 : Number(schema.hasIndexes);
+  content[hasIndexesAt] = schema.hasCurrentRows ? 3 : Number(schema.hasIndexes);
   content.write(prefix, prefixAt, 'latin1');
   const change = record.changeTo(view, content);
   if (change !== undefined) changes.list.push(change);

@@ -9,11 +9,13 @@ import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, entriesPrefix, indexJobsPrefix, keyText, successorOf } from '@flotilla/region';
 import {
   clusterKeyOf,
-  currentWriterFlag,
+  currentRowsFormat,
   decodeCatalog,
   hasCurrentRows,
   IndexRows,
   indexMismatch,
+  rowsFormatOf,
+  unmarkedVersion,
 } from '@flotilla/txn-format';
 import { storedIn } from '../entries/entry-step.ts';
 import type { LeaderMemory } from '../memory/region-knowledge.ts';
@@ -70,13 +72,12 @@ export class SchemaVersions {
   readonly source: CatalogSource | undefined;
   readonly #steps: RegionSteps;
   readonly #regions = new WeakMap<LeaderMemory, RegionSchemas>();
-  readonly #formerWrites: FormerWrites;
+  readonly #formerWrites = new FormerWrites();
 
   /** A store without a source has all catalogs in its own database. */
   constructor(steps: RegionSteps, source: CatalogSource | undefined) {
     this.#steps = steps;
     this.source = source;
-    this.#formerWrites = new FormerWrites(steps.runtime.clock);
   }
 
   /** `name` is the `keyText` of a key for which `isEntryKey` holds. Sets `scope.awaited` where the answer is provisional. */
@@ -87,7 +88,7 @@ export class SchemaVersions {
       return undefined;
     }
     const schema = this.#schemasOf(view).known.get(prefix) ?? this.#load(prefix, view, scope);
-    const schemaVersion = named >= currentWriterFlag && named !== schema?.version ? named - currentWriterFlag : named;
+    const schemaVersion = named === schema?.version ? named : unmarkedVersion(named);
     if (schema === undefined || schemaVersion > schema.version) {
       scope.awaited = (context) => this.raise(context, prefix, schemaVersion);
       return schemaUnknown;
@@ -105,17 +106,18 @@ export class SchemaVersions {
     scope: RequestScope,
   ): Refusal {
     const refusal = this.refusalOf(records.name, named, view, scope);
-    if (refusal !== undefined || named === 0n || named >= currentWriterFlag) return refusal;
+    if (refusal !== undefined || named === 0n || rowsFormatOf(named) === currentRowsFormat) return refusal;
     const prefix = prefixOf(records.name);
     if (this.#schemasOf(view).known.get(prefix)?.hasCurrentRows !== true) return undefined;
     const collection = collectionOf(prefix);
+    const version = unmarkedVersion(named);
     const write = { key: records.key, before: storedIn(records)?.value, after };
-    const verdict = this.#formerWrites.refusalOf(collection, named, write);
+    const verdict = this.#formerWrites.refusalOf(collection, version, write);
     if (verdict !== 'unknown') return verdict;
-    const note = (catalog: Uint8Array | undefined) => void this.#formerWrites.note(collection, named, catalog);
+    const note = (catalog: Uint8Array | undefined) => void this.#formerWrites.note(collection, version, catalog);
     if (this.#hasCatalog(prefix, view)) {
       note(catalogIn(view, scope, prefix));
-      const checked = this.#formerWrites.refusalOf(collection, named, write);
+      const checked = this.#formerWrites.refusalOf(collection, version, write);
       return checked === 'unknown' ? schemaUnknown : checked;
     }
     scope.awaited = () => (this.source as CatalogSource).read(catalogKeyOf(prefix)).then(note, () => schemaUnknown);

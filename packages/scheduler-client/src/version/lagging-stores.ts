@@ -48,7 +48,7 @@ export function laggingStores(stores: readonly metapb.Store[], version: number):
 /** Each feature as the calls that a user has made, in the plural. */
 const featureTexts: Record<ClusterFeature, string> = {
   comparisons: 'conditions and totals by the present rules of comparison',
-  indexRows: 'indexes with a part of the key, a name that holds a dot, or a Temporal value in their condition',
+  indexRows: 'indexes with the present format of rows',
 };
 
 /** Says why a cluster does not allow a feature, from the scheduler's list of stores. */

@@ -16,8 +16,8 @@ interface Notes {
   collectsFrom?: string | undefined;
   /** The key, in base 64, behind which the search for expired entries goes on. */
   sweepsAfter?: string | undefined;
-  /** Whether no index is left to rebuild, as far as the last look has found. */
-  hasRebuiltIndexes?: boolean | undefined;
+  /** The cluster version for which the last look has found no index left to rebuild. A later release may have other rows. */
+  rebuiltIndexesFor?: number | undefined;
   /** When the archive's old files were last removed. */
   retainedAtMs?: number | undefined;
   /** When the leases end that nobody has renewed in a term. */

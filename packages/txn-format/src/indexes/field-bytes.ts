@@ -6,6 +6,8 @@
 // A bigint is written as a number. Where a number cannot hold a bigint or the nanoseconds of a time, the nearest number before the field
 // is written, and then ff and the exact value as a bigint of a tuple. Rows 2 and 3 write every bigint as a tuple does.
 //
+// In rows 5, a string comes here as its `sortedTextOf`.
+//
 // A field with `ignoreCase` is folded first. A `descending` field has 254 less its type, and then its other bytes, but for that ff, with
 // all bits flipped; a string or bytes get a second 00 before that. No field begins with ff, and only a longer field goes on with it.
 import { types } from 'node:util';
@@ -13,6 +15,7 @@ import { keyText } from '@flotilla/region';
 import { decodePart, flipped, tuplePartText } from '../tuple-part.ts';
 import { type Comparable, type Kind, kindOf } from '../values/kind.ts';
 import { nanosecondsOf } from '../values/order.ts';
+import { textOfSorted } from '../values/time-text.ts';
 import { foldCase } from './case-folding.ts';
 import type { FieldKind } from './index-kind.ts';
 
@@ -99,7 +102,7 @@ export function decodeField(bytes: Uint8Array, from: number): { field: RowField;
     found = decodePart(ascending, found.end + 2, ascending[found.end + 1] as number);
   if (found === undefined || found.end > rest.length) return undefined;
   const { end, part } = found;
-  const field = isTime ? timeOf(type, part) : part;
+  const field = isTime ? timeOf(type, part) : typeof part === 'string' ? textOfSorted(part) : part;
   const hasSecondEnd = isDescending && (typeof part === 'string' || typeof part === 'object');
   return field === undefined ? undefined : { field, end: from + end + Number(hasSecondEnd) };
 }

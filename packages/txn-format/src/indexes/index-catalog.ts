@@ -4,13 +4,12 @@
 //
 // Anybody who may write the collection can store anything under these keys, and nodes read them. So each field has a rule.
 //
-// Catalog format 2 adds indexes that have a `kind`. Such an index is stored inside a stand-in without rows, and the catalog then has
-// `standInVersion` in the field `generation`, and its schema version in a field of its own. A catalog without such an index differs from format 1
-// only by its number.
+// In the catalog formats 2 and 3, an index may lie under `standsFor` or `current` in a record that earlier releases were meant to see,
+// and the schema version in a field of its own. Those are only read.
 //
-// Catalog format 3 adds indexes with rows 4. Such an index is known by its id, which release 0.8 keeps when it writes a catalog. So that release can use such an index, and change
-// the catalog. Where it must not look an index up or build it, the index is stored under `current`, in a record that has another name and
-// seems ready. The catalog then says `hidesIndexes`, and stores let no earlier release replace it.
+// Catalog format 4 adds indexes with rows 5. Such an index is known by its id, and release 0.9 takes it for one with rows 4. That is right
+// for as long as the index is ready and no row differs. Any other is stored under `hidden`, in a record that has another name and seems
+// ready, and stores let no earlier release replace the catalog.
 import type { errorpb } from '@flotilla/protocol';
 import { collectionPrefix, compareKeys, indexJobKey, indexJobsPrefix } from '@flotilla/region';
 import { contentOf, expiryOf, storedValue } from '../entry-value.ts';
@@ -31,10 +30,11 @@ import { temporalNames } from '../values/kind.ts';
 import { isFieldPath } from '../values/path.ts';
 import { fieldOfCondition } from './field-condition.ts';
 import type { FieldCondition, FieldKind, IndexKind } from './index-kind.ts';
+import { hasCurrentRows } from './rows-format.ts';
 
 /** An index as it is stored. */
 export interface StoredIndex {
-  /** The schema version that has added the index, or `currentIdOf` that. Its rows begin with this, so that they never mix with those of a namesake. */
+  /** The schema version that has added the index, with the mark of its `RowsFormat`. Its rows begin with this, so that they never mix with those of a namesake. */
   readonly id: string;
   readonly name: string;
   /** Paths with dots. */
@@ -52,9 +52,11 @@ export interface StoredIndex {
   readonly arrayFields?: readonly number[] | undefined;
   /** The id of the index with earlier rows whose place this one takes. Until this one is ready, the catalog has both. */
   readonly replaces?: string | undefined;
-  /** For rows 4: whether a row has had a field that release 0.8 would not find. */
+  /** Only release 0.9 reads this note. It is kept, since that release would otherwise write the catalog again. */
   readonly hasMovedRows?: boolean | undefined;
-  /** True if `isDisplacedTime` has held for no field of a row. */
+  /** For rows 5: whether rows 4, or the rows of the index that this one replaces, would have had a row elsewhere or not at all. */
+  readonly differsFromFormer?: boolean | undefined;
+  /** True if `isDisplacedTime` has held for no field of a row. In rows 4, release 0.9 has judged that by the minutes alone. */
   readonly hasOnlyUtcTexts?: boolean | undefined;
 }
 
@@ -147,11 +149,11 @@ export const catalogLimits = {
 /** The most characters of a collection's name. */
 export const maxCollectionNameLength = 128;
 
-/** The `generation` of a stored catalog that has an index with a kind. No real version is so low. */
+/** The `generation` of a catalog of format 2 or 3 that has an index with a kind. No real version is so low. */
 const standInVersion = 1n;
 
-const currentIdBase = 1n << 62n;
-const standInNote = 'needs release 0.5';
+/** The format in which this release writes a catalog. */
+export const catalogFormat = 4;
 
 /** The largest records that keep the rules are smaller, so a longer value is not even parsed. */
 const maxCatalogBytes = 8 * 1024 * 1024;
@@ -199,6 +201,7 @@ const indexRule = also(
     arrayFields: optional(list(catalogLimits.fields + catalogLimits.conditions, count)),
     replaces: optional(schemaVersion),
     hasMovedRows: optional(flag),
+    differsFromFormer: optional(flag),
     hasOnlyUtcTexts: optional(flag),
   }),
   ({ arrayFields = [], kind, on }) =>
@@ -207,8 +210,8 @@ const indexRule = also(
 );
 
 const indexOrStandInRule: RecordRule<StoredIndex> = (json) => {
-  const { current, standsFor } = json as { readonly current?: unknown; readonly standsFor?: unknown };
-  return indexRule(current ?? standsFor ?? json);
+  const { current, hidden, standsFor } = json as Readonly<Record<string, unknown>>;
+  return indexRule(hidden ?? current ?? standsFor ?? json);
 };
 
 const failureRule = record<BuildFailure>({
@@ -230,7 +233,6 @@ const catalogRule = also(
     failures: orElse(list(catalogLimits.failures, failureRule), []),
   }),
   ({ dropped, generation, indexes, schemaVersion = generation }) => {
-    // A store of 0.8 would refuse the node that enforces this version for ever.
     if (schemaVersion === String(standInVersion)) return false;
     if (indexes.filter((index) => !isRebuild(index)).length > catalogLimits.indexes) return false;
     const ids = [...indexes.map(({ id }) => id), ...dropped];
@@ -254,17 +256,7 @@ const unbegunChange: StoredSchemaChange = { runner: 0, fenced: '0' };
 /** A catalog as it is stored. @throws {Error} for a catalog that breaks a rule, since it would be read as one without indexes. */
 export function encodeCatalog(catalog: IndexCatalog): Uint8Array {
   const { dropped, failures, generation, indexes, retired } = catalogRule(catalog);
-  const versions = hasIndexKinds(catalog)
-    ? { generation: String(standInVersion), schemaVersion: generation }
-    : { generation };
-  const stored = {
-    format: [...indexes, ...dropped.map((id) => ({ id }))].some(hasCurrentRows) ? 3 : 2,
-    hidesIndexes: indexes.some(isHiddenFromFormer) || undefined,
-    ...versions,
-    indexes: indexes.map(asStored),
-    dropped,
-    failures,
-  };
+  const stored = { format: catalogFormat, generation, indexes: indexes.map(asStored), dropped, failures };
   return storedValue(JSON.stringify(retired?.length ? { ...stored, retired } : stored), undefined);
 }
 
@@ -278,40 +270,15 @@ export function decodeCatalog(value: Uint8Array | undefined): IndexCatalog {
   return { generation: schemaVersion, indexes, dropped, failures, ...(retired?.length ? { retired } : {}) };
 }
 
-function hasIndexKinds({ indexes }: IndexCatalog): boolean {
-  return indexes.some(({ kind }) => kind !== undefined);
-}
-
 /** The format of a stored catalog. Release 0.4 names none. */
 export function catalogFormatOf(value: Uint8Array): number {
   const { format } = (parsed(value, maxCatalogBytes) ?? {}) as { readonly format?: unknown };
   return typeof format === 'number' ? format : 1;
 }
 
-/** Whether a stored catalog has an index that release 0.8 does not see as it is. */
-export function hidesIndexes(value: Uint8Array): boolean {
-  return (parsed(value, maxCatalogBytes) as { readonly hidesIndexes?: unknown } | undefined)?.hidesIndexes === true;
-}
-
-/** The id of an index with rows 4 that a schema version adds. */
-export function currentIdOf(schemaVersion: string): string {
-  return String(BigInt(schemaVersion) + currentIdBase);
-}
-
-/** Whether an index has rows 4. */
-export function hasCurrentRows({ id }: Pick<StoredIndex, 'id'>): boolean {
-  return BigInt(id) >= currentIdBase;
-}
-
-/** Whether only rows 4 can hold an index: it has a part of the key, a name with a dot, or a condition with a Temporal value. */
-export function needsCurrentRows({ kind, on }: Pick<StoredIndex, 'kind' | 'on'>): boolean {
-  const { fields = [], where = [] } = kind ?? {};
-  const paths = [...on, ...where.map(({ path }) => path)];
-  return (
-    paths.some((path) => path.split('.').includes('')) ||
-    fields.some(({ keyPart }) => keyPart !== undefined) ||
-    where.some(({ type }) => temporalNames.some((name) => name === type))
-  );
+/** Whether release 0.9 must neither look an index up nor build it. */
+export function isHiddenFromFormer(index: StoredIndex): boolean {
+  return hasCurrentRows(index) && (!index.isReady || index.differsFromFormer === true);
 }
 
 /** Whether an index is being built to take the place of one with earlier rows. Users do not see it. */
@@ -353,26 +320,13 @@ export function indexMismatch(collection: string): Pick<errorpb.Error, 'invalidR
   return { message, invalidRequest: { field: mismatchField, reason: collection } };
 }
 
-function isHiddenFromFormer(index: StoredIndex): boolean {
-  return hasCurrentRows(index) && (!index.isReady || index.hasMovedRows === true || needsCurrentRows(index));
-}
-
-/** A client of release 0.8 keeps the rows of a hidden index like any others, as far as stores let it. */
+/** A client of release 0.9 keeps the rows of a hidden index like any others, as far as stores let it. It finds no trait left to note. */
 function asStored(index: StoredIndex): object {
-  if (!isHiddenFromFormer(index)) return withStandIn(index);
+  if (!isHiddenFromFormer(index)) return index;
   const { id, isReady, keys, kind, on, unique } = index;
-  const note = isReady ? 'needs release 0.9' : 'being built by release 0.9';
+  const note = isReady ? 'needs release 0.10' : 'being built by release 0.10';
   const name = `${index.name.slice(0, catalogLimits.nameLength - note.length - 3)} (${note})`;
-  const definition = needsCurrentRows(index) ? { on: [`(${note})`], unique: false } : { on, unique, kind };
-  return { ...withStandIn({ id, name, ...definition, isReady: true, keys }), current: index };
-}
-
-/** An index as the catalog has it. A stand-in has an id under which no rows lie, and a path that values do not have. */
-function withStandIn(index: StoredIndex): StoredIndex & { readonly standsFor?: StoredIndex } {
-  if (index.kind === undefined) return index;
-  const { isReady, keys, name } = index;
-  const on = [`(${standInNote})`];
-  return { id: '0', name: `${name} (${standInNote})`, on, unique: false, isReady, keys, standsFor: index };
+  return { id, name, on, unique, kind, isReady: true, keys, hasMovedRows: true, hidden: index };
 }
 
 /** `undefined` for a cursor outside the collection. */

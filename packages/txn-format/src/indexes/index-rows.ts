@@ -1,15 +1,16 @@
-// An index has a row for each entry that has its first field, or in a unique index all fields, and with `each` one for each element. A row
-// is stored like an entry:
+// An index has a row for each entry that has its first field, and with `each` one for each element. A row is stored like an entry:
 //
-//   key     the collection's prefix for rows, the index's id (8 bytes), the fields, and unless unique, 00 and the entry's key
+//   key     the collection's prefix for rows, the index's id (8 bytes), the fields, and unless those are unique, 00 and the entry's key
 //   value   the entry's key
 //
 // The row of an entry that expires outlives it by `rowGraceMs`, since another leader with another clock may hold the row. So only a
 // row without an expiry proves that its entry exists.
 //
-// Those are index rows 4. An index of release 0.8 or earlier has other rows until it is rebuilt. They are the same for most entries, but need
-// all fields, tell a bigint from a number, round the long integers of JSON, and have no Temporal values.
+// Those are index rows 5. An index of an earlier release has other rows until it is rebuilt, which are the same for most entries. Rows 4
+// hold the string of a time as it is, need all fields in a unique index, and take an empty array in a later field for one without an order.
 //
+// The rows of release 0.8 or earlier also need all fields in any index, tell a bigint from a number, round the long integers of JSON, and
+// have no Temporal values.
 // Such an index has index rows 3 if it has a `kind`. Any other has index rows 2, which differ in one more thing. JSON can hold half of a surrogate
 // pair, and rows 2 write it as U+FFFD. So different fields can have the same key, and only their `variant` tells them apart. Where
 // another variant has the key in a unique index, a row lies at its spare key: the key, 00, and the variant in UTF-16LE. Spare keys are
@@ -23,11 +24,13 @@ import { tuplePartsFrom } from '../tuple-part.ts';
 import { comparedContent } from '../values/content.ts';
 import { isComparable } from '../values/kind.ts';
 import { fieldAt, namesOf } from '../values/path.ts';
+import { sortedTextOf } from '../values/time-text.ts';
 import { beginningText, decodeField, fieldText, type RowField, type TimePlace, unordered } from './field-bytes.ts';
-import { type ConditionTest, formerTestOf, testOf } from './field-condition.ts';
-import { hasCurrentRows, type StoredIndex } from './index-catalog.ts';
+import { type ConditionTest, testOf } from './field-condition.ts';
+import type { StoredIndex } from './index-catalog.ts';
 import { elementsAt, type FieldPath, formerFieldOf, isFormerPart, meetsElements, valueAt } from './index-field.ts';
 import { type FieldCondition, type FieldKind, plainField } from './index-kind.ts';
+import { currentRowsFormat, type RowsFormat, rowsFormatOf } from './rows-format.ts';
 
 /** A stored key with its stored value: an entry, or a row. */
 export interface StoredPair {
@@ -43,6 +46,8 @@ export interface Row extends StoredPair {
   readonly parts: readonly RowField[];
   /** What `variantOf` gives for the parts. */
   readonly variant: string;
+  /** Whether an empty array alone has given the row a null in a later field without `nulls`. */
+  readonly isOfEmptyArray?: boolean;
 }
 
 /** An entry as the indexes see it. Its value is decoded once for all of them. */
@@ -88,18 +93,23 @@ export class IndexRows {
   readonly kinds: readonly FieldKind[];
   /** The position of the field with `each`, or -1. */
   readonly eachAt: number;
-  /** Whether the rows are rows 4. */
+  readonly format: RowsFormat;
+  /** Whether the rows are rows 5. */
   readonly isCurrent: boolean;
+  /** Whether a row may have a string in another form than its entry has. */
+  readonly mayDisplaceTimes: boolean;
   readonly #hasVariants: boolean;
   readonly #prefixText: string;
   readonly #entriesPrefix: Uint8Array;
   readonly #paths: readonly FieldPath[];
   readonly #conditions: readonly ConditionTest[];
 
-  /** `isCurrent` may ask for other rows than those that the index has stored. */
-  constructor(collection: string, index: StoredIndex, isCurrent: boolean = hasCurrentRows(index)) {
-    this.isCurrent = isCurrent;
-    this.#hasVariants = !isCurrent && index.kind === undefined;
+  /** `format` may ask for other rows than those that the index has stored. */
+  constructor(collection: string, index: StoredIndex, format: RowsFormat = rowsFormatOf(index.id)) {
+    this.format = format;
+    this.isCurrent = format === currentRowsFormat;
+    this.mayDisplaceTimes = this.isCurrent && (index.hasOnlyUtcTexts !== true || rowsFormatOf(index.id) !== format);
+    this.#hasVariants = format === 3 && index.kind === undefined;
     this.collection = collection;
     this.index = index;
     this.prefix = rowsPrefixOf(collection, index.id);
@@ -108,7 +118,7 @@ export class IndexRows {
     this.#prefixText = keyText(this.prefix);
     this.#entriesPrefix = collectionPrefix(collection);
     this.#paths = index.on.map(namesOf);
-    this.#conditions = index.kind?.where.map(isCurrent ? testOf : formerTestOf) ?? [];
+    this.#conditions = index.kind?.where.map((condition) => testOf(condition, format)) ?? [];
   }
 
   /**
@@ -179,7 +189,7 @@ export class IndexRows {
       const { path, type } = where[at] as FieldCondition;
       if (this.#conditions[at]?.(entry) === true) continue;
       // Such an entry is meant to be left out.
-      if (this.isCurrent || type === 'null' || !meetsElements(value, namesOf(path))) return [];
+      if (this.format > 3 || type === 'null' || !meetsElements(value, namesOf(path))) return [];
       positions.push(this.#paths.length + at);
     }
     for (let at = 0; at < this.#paths.length; at += 1) {
@@ -214,15 +224,20 @@ export class IndexRows {
     return this.arrayFieldsOf(entry).length > 0 || this.unorderedPartOf(entry) !== undefined;
   }
 
-  /** Whether a bound can have these first fields. That goes by rows 4, whichever rows the index has. */
+  /** Whether a bound can have these first fields. That goes by rows 5, whichever rows the index has. */
   canHold(parts: readonly unknown[]): parts is readonly RowField[] {
     return this.misfitIn(parts) < 0;
   }
 
   /** The position of the first of these fields that no bound can have, or -1. */
   misfitIn(parts: readonly unknown[]): number {
-    const holdsNull = (at: number) => this.kinds[at]?.nulls === true || this.#isOptional(at);
+    const holdsNull = (at: number) => this.kinds[at]?.nulls === true || at > 0;
     return parts.findIndex((part, at) => (part === null ? !holdsNull(at) : !isComparable(part)));
+  }
+
+  /** Whether only one entry may have these fields, which are all of the index. As in SQL, entries that lack a field do not collide. */
+  isUnique(parts: readonly unknown[]): boolean {
+    return this.index.unique && parts.every((part, at) => (part === null ? this.kinds[at]?.nulls : part !== unordered));
   }
 
   /** The characters of these fields that a row's key has as U+FFFD. Nearly always there are none. */
@@ -259,7 +274,7 @@ export class IndexRows {
 
   /** The beginning of the keys of the rows that have these first fields, and then a string that begins with `beginning`. */
   keyOfBeginning(beginning: string, first: readonly RowField[] = []): Uint8Array {
-    const text = beginningText(this.#written(beginning), this.kinds[first.length] as FieldKind);
+    const text = beginningText(this.#withoutVariant(beginning), this.kinds[first.length] as FieldKind);
     return keyOfText(this.#nameOf(first, undefined) + text);
   }
 
@@ -276,25 +291,26 @@ export class IndexRows {
   #elementRows(entry: IndexedEntry, parts: readonly RowField[], value: Uint8Array): Row[] {
     const { eachAt } = this;
     const before = this.#prefixText + this.#textOf(parts.slice(0, eachAt), 0);
-    const behind = this.#textOf(parts.slice(eachAt + 1), eachAt + 1) + this.#endingOf(entry.key);
+    const behind = this.#textOf(parts.slice(eachAt + 1), eachAt + 1);
     const rows = new Map<string, Row>();
     for (const element of this.#elementsOf(entry)) {
       const part = this.#fieldOf(element, eachAt, entry.isJson);
       if (part === undefined) continue;
       const text = this.#textOf([part], eachAt);
       if (rows.has(text)) continue;
-      const name = before + text + behind;
+      const own = parts.with(eachAt, part);
+      const name = before + text + behind + this.#endingOf(own, entry.key);
       const key = keyOfText(name);
-      rows.set(text, { key, name, value, parts: parts.with(eachAt, part), variant: '' });
+      const isOfEmptyArray = part === null && !this.#elementsOf(entry, 4).some((one) => (one ?? null) === null);
+      rows.set(text, { key, name, value, parts: own, variant: '', isOfEmptyArray });
       if (rows.size > maxRowsPerEntry || !this.fits({ key })) break;
     }
     return [...rows.values()];
   }
 
-  #elementsOf({ value }: IndexedEntry): readonly unknown[] {
+  #elementsOf({ value }: IndexedEntry, format: RowsFormat = this.format): readonly unknown[] {
     const path = this.#paths[this.eachAt] as FieldPath;
-    // Only `nulls` takes an empty array for null. A condition does not.
-    if (!this.isCurrent || this.kinds[this.eachAt]?.nulls === true) return elementsAt(value, path);
+    if (format !== 4 || this.kinds[this.eachAt]?.nulls === true) return elementsAt(value, path);
     const found = fieldAt(value, path);
     if (!Array.isArray(found)) return [found];
     return found.length === 0 ? [unordered] : found;
@@ -308,21 +324,21 @@ export class IndexRows {
 
   /** `undefined` for what gives no row. */
   #fieldOf(found: unknown, at: number, isJson: boolean): RowField | undefined {
-    const isOptional = this.isCurrent && this.#isOptional(at);
+    const isOptional = this.#isOptional(at);
     if (found === undefined || found === null) return isOptional || this.kinds[at]?.nulls === true ? null : undefined;
-    if (this.isCurrent && isComparable(found)) return found;
-    if (this.isCurrent) return isOptional ? unordered : undefined;
+    if (this.format > 3 && isComparable(found)) return found;
+    if (this.format > 3) return isOptional ? unordered : undefined;
     const field = formerFieldOf(found, isJson);
     return isFormerPart(field) ? field : undefined;
   }
 
-  /** Whether an entry has its rows 4 whatever it holds in this field, so that a lookup by the fields before finds the entry. */
+  /** Whether an entry has its rows whatever it holds in this field, so that a lookup by the fields before finds the entry. */
   #isOptional(at: number): boolean {
-    return at > 0 && !this.index.unique;
+    return at > 0 && (this.isCurrent || (this.format === 4 && !this.index.unique));
   }
 
   #nameOf(parts: readonly (RowField | TimePlace)[], entryKey: Uint8Array | undefined): string {
-    return this.#prefixText + this.#textOf(parts, 0) + (entryKey === undefined ? '' : this.#endingOf(entryKey));
+    return this.#prefixText + this.#textOf(parts, 0) + (entryKey === undefined ? '' : this.#endingOf(parts, entryKey));
   }
 
   /** `first` is the position of the first of these fields. */
@@ -331,17 +347,21 @@ export class IndexRows {
     for (let at = 0; at < parts.length; at += 1) {
       const part = parts[at] as RowField | TimePlace;
       const kind = this.kinds[first + at] as FieldKind;
-      text += fieldText(typeof part === 'string' ? this.#written(part) : part, kind, !this.isCurrent);
+      text += fieldText(typeof part === 'string' ? this.#written(part) : part, kind, this.format === 3);
     }
     return text;
   }
 
   #written(text: string): string {
+    return this.isCurrent ? sortedTextOf(text) : this.#withoutVariant(text);
+  }
+
+  #withoutVariant(text: string): string {
     return this.#hasVariants && mayBeWrittenAlike.test(text) ? text.replace(writtenAlike, '\u{fffd}') : text;
   }
 
-  #endingOf(entryKey: Uint8Array): string {
-    return this.index.unique ? '' : `\0${keyText(entryKey).slice(this.#entriesPrefix.length)}`;
+  #endingOf(parts: readonly unknown[], entryKey: Uint8Array): string {
+    return this.isUnique(parts) ? '' : `\0${keyText(entryKey).slice(this.#entriesPrefix.length)}`;
   }
 }
 

@@ -9,6 +9,8 @@ export interface RowRange {
   readonly isReverse: boolean;
   /** Tells the rows that the lookup asks for, where those are not all from `start` to `end`. */
   readonly holds?: ((rowKey: Uint8Array) => boolean) | undefined;
+  /** Tells them by the fields as the entry has them, where their keys cannot. */
+  readonly admits?: ((parts: Row['parts']) => boolean) | undefined;
 }
 
 /** A selection that has met more entries with several rows forgets their first rows, and works them out again. */
@@ -40,7 +42,7 @@ export class RowSelection {
 
   /** Whether each row without an expiry is certain. */
   get trustsLastingRows(): boolean {
-    return !this.#hasRepeats && this.#variant === '';
+    return !this.#hasRepeats && this.#variant === '' && this.#range.admits === undefined;
   }
 
   /** Whether a row counts without a look at its entry. */
@@ -58,11 +60,12 @@ export class RowSelection {
   gives(row: StoredPair, entry: IndexedEntry): boolean {
     if (this.isRepeat(row)) return false;
     const { rows } = this;
-    const parts = rows.eachAt < 0 ? rows.fieldsOf(entry) : undefined;
+    const { admits } = this.#range;
+    const parts = rows.eachAt < 0 && admits === undefined ? rows.fieldsOf(entry) : undefined;
     // Nearly every entry has one row in one place, which need not be made.
     if (parts !== undefined && rows.variantOf(parts) === '')
       return this.#variant === '' && rows.isKeyOf(row.key, parts, entry.key);
-    const own = rows.rowsOf(entry);
+    const own = rows.rowsOf(entry).filter((one) => admits?.(one.parts) !== false);
     const found = rows.rowAt(row.key, this.#hasRepeats && own.length > 1 ? this.#firstOf(own) : own);
     return found !== undefined && rows.variantOf(found.parts.slice(0, this.#fieldCount)) === this.#variant;
   }

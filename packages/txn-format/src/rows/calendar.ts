@@ -1,5 +1,5 @@
 // The day on which a time falls in a named zone.
-import { hasOrdinaryYear, timeOfField } from '../values/time.ts';
+import { hasOrdinaryYear, isLowNumber, timeOfField } from '../values/time.ts';
 import { RowWorkError } from './row-work.ts';
 
 const dayMs = 86_400_000;
@@ -7,6 +7,9 @@ const firstDayMs = Date.parse('0000-01-01T00:00Z');
 const endOfDaysMs = Date.parse('9999-12-31T24:00Z');
 const offsetText = /([+\u2212-])(\d\d):(\d\d)(?::(\d\d))?$/;
 const maxRemembered = 65_536;
+const lowNumberRefusal =
+  'groupBy: the field of a day or a month is a number below 1e11, which may be Unix seconds and is no time; ' +
+  'store Unix milliseconds, or leave such entries out with a condition such as gte(1e11)';
 
 /** The days of one time zone. Asking `Intl` takes microseconds, so it is asked once for each day of UTC on which the offset stays the same. */
 export class Calendar {
@@ -24,8 +27,9 @@ export class Calendar {
     }
   }
 
-  /** The day, as `2024-03-31`, of a field that is a time. A time without an offset is one of this zone. */
+  /** The day, as `2024-03-31`, of a field that is a time. A time without an offset is one of this zone. @throws {RowWorkError} for a low number. */
   dayOf(field: unknown): string | undefined {
+    if (isLowNumber(field)) throw new RowWorkError(lowNumberRefusal);
     const time = timeOfField(field);
     if (time === undefined) return undefined;
     const { isLocal, ms } = time;

@@ -2,6 +2,7 @@
 import { types } from 'node:util';
 import { type Field, fieldAsJson } from '../values/field.ts';
 import { compareValues, identityOf } from '../values/order.ts';
+import { sortedTextOf } from '../values/time-text.ts';
 import { ExactSum, lostIn, sumRule } from './exact-sum.ts';
 import { sizeOfField } from './field-column.ts';
 import { NumberMap } from './number-map.ts';
@@ -17,7 +18,7 @@ export class GroupSlots {
   readonly #hold: Hold;
   /** The groups of one field that is a number, by that field. */
   readonly #byNumber = new NumberMap();
-  /** The groups of one field that is a string, by that field. */
+  /** The groups of one field that is a string, by its `sortedTextOf`. */
   readonly #byString = new Map<unknown, number>();
   /** All others, by the texts of their fields. */
   readonly #byText = new Map<unknown, number>();
@@ -41,7 +42,7 @@ export class GroupSlots {
     const only = typeof first === 'bigint' && Number(first) == (first as unknown) ? Number(first) : first;
     const isPlain = fields.length === 1 && (typeof only === 'number' || typeof only === 'string');
     const slots = isPlain ? this.#byString : this.#byText;
-    const name = isPlain ? only : textOf(fields);
+    const name = isPlain ? (typeof only === 'string' ? sortedTextOf(only) : only) : textOf(fields);
     const known = typeof name === 'number' ? this.#byNumber.get(name) : slots.get(name);
     if (known !== undefined) {
       for (let at = 0; at < fields.length; at += 1) {
@@ -82,6 +83,7 @@ function textOf(fields: readonly Field[]): string {
 
 /** Of equal fields, such as 5 and 5n, always the same one is given, so that the order of the entries does not show. */
 function standsFor(field: Field, equal: Field): boolean {
+  if (typeof field === 'string') return field !== equal && field < (equal as string);
   if (typeof field !== 'object' || field === null) return typeof field === 'number' && typeof equal === 'bigint';
   if (types.isUint8Array(field) || types.isDate(equal)) return false;
   return types.isDate(field) || fieldAsJson(field).join() < fieldAsJson(equal).join();

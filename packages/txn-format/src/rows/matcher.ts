@@ -1,9 +1,13 @@
 // Whether a value meets a condition. Clients and stores decide that with the same functions.
+// A test throws a `RowWorkError` for a field that it cannot judge, since `not` would turn a silent miss into a match.
 import { contentStartOf } from '../entry-value.ts';
+import { keptTemporalNameOf } from '../temporal-classes.ts';
 import { comparisonWith, equalityWith } from '../values/comparison.ts';
 import { comparedContent } from '../values/content.ts';
 import { fieldAt, isRecord, namesOf } from '../values/path.ts';
+import { isLowNumber, leastTimeNumber, lowNumberReason, timeOfField } from '../values/time.ts';
 import type { Condition } from './condition.ts';
+import { RowWorkError } from './row-work.ts';
 
 type Test<Row = unknown> = (row: Row) => boolean;
 
@@ -75,23 +79,55 @@ function singleTestOf(condition: PathCondition): Test {
       const test = rowTestOf(condition.of, valueReaders);
       return (element) => isRecord(element) && test(element);
     }
-    case 'oneOf':
-      return equalityWith(condition.fields);
+    case 'oneOf': {
+      const equals = equalityWith(condition.fields);
+      // Whether a field is there can be said of any field.
+      if (condition.fields.every((field) => field === null)) return equals;
+      const miss = missOf(condition);
+      return (field) => equals(field) || miss(field);
+    }
     case 'startsWith': {
       const beginning = condition.field;
+      const miss = missOf(condition);
       // Half of a surrogate pair is not the beginning of the pair, as it is not in an index.
       return (field) =>
-        typeof field === 'string' &&
-        field.startsWith(beginning) &&
-        (field.codePointAt(beginning.length - 1) ?? 0) <= 0xffff;
+        typeof field === 'string'
+          ? field.startsWith(beginning) && (field.codePointAt(beginning.length - 1) ?? 0) <= 0xffff
+          : miss(field);
     }
     default: {
       const compare = comparisonWith(condition.field);
-      if (condition.op === 'gt') return (field) => compare(field) > 0;
-      if (condition.op === 'gte') return (field) => compare(field) >= 0;
-      return condition.op === 'lt' ? (field) => compare(field) < 0 : (field) => compare(field) <= 0;
+      const miss = missOf(condition);
+      const sign = condition.op.startsWith('gt') ? 1 : -1;
+      const isIncluded = condition.op.endsWith('e');
+      return (field) => {
+        const order = sign * compare(field);
+        return order > 0 || (order === 0 ? isIncluded : Number.isNaN(order) && miss(field));
+      };
     }
   }
+}
+
+/** Whether a part of a condition refuses the numbers that are too low for a time. An equality does so only if such a number could be its time. */
+export function refusesLowNumbers(condition: PathCondition): boolean {
+  const msOf = (value: unknown) =>
+    typeof value === 'number' || typeof value === 'bigint' ? undefined : timeOfField(value)?.ms;
+  if (condition.op === 'oneOf') return condition.fields.some((one) => (msOf(one) ?? leastTimeNumber) < leastTimeNumber);
+  return 'field' in condition && condition.op !== 'startsWith' && msOf(condition.field) !== undefined;
+}
+
+/** Makes the function that has the last word on a field which has not passed. Its messages say nothing of the content, since errors are logged. */
+function missOf(condition: PathCondition): (field: unknown) => false {
+  const comparesTimes = refusesLowNumbers(condition);
+  return (field) => {
+    if (comparesTimes && isLowNumber(field))
+      throw new RowWorkError(`where: a time is compared with a field that is ${lowNumberReason}`);
+    if (typeof field === 'object' && keptTemporalNameOf(field) === 'Duration')
+      throw new RowWorkError(
+        'where: a field is a Temporal.Duration, which has no order; store and compare a number, such as milliseconds',
+      );
+    return false;
+  };
 }
 
 /** An element that is an array itself is looked into only by another `has`. */

@@ -7,8 +7,9 @@ import { decodeField, unordered } from '../indexes/field-bytes.ts';
 import { catalogLimits } from '../indexes/index-catalog.ts';
 import type { IndexRows } from '../indexes/index-rows.ts';
 import { namesOf } from '../values/path.ts';
+import { mayBeginTime } from '../values/time-text.ts';
 import type { Condition } from './condition.ts';
-import { valueMatcherOf } from './matcher.ts';
+import { type PathCondition, refusesLowNumbers, valueMatcherOf } from './matcher.ts';
 
 /** Whether the row with this key meets a condition; `undefined` if only its entry can tell. */
 export type RowTest = (rowKey: Uint8Array) => boolean | undefined;
@@ -25,9 +26,17 @@ const idBytes = 8;
 
 /** `undefined` if the rows decide no part. Those of release 0.8 or earlier never do, since they round long integers. */
 export function rowConditionOf(rows: IndexRows, condition: Condition): RowCondition | undefined {
-  if (!rows.isCurrent) return undefined;
+  if (rows.format === 3) return undefined;
   const parts = conjunctsOf(condition);
-  const held = parts.flatMap((part) => withPositions(part, rows) ?? []);
+  const held: Condition[] = [];
+  for (const [at, part] of parts.entries()) {
+    // An earlier part that the rows do not decide may leave out the entries that this one would refuse.
+    if (held.length < at && someTest(part, refusesLowNumbers)) continue;
+    // A row has the form of a time, and not its characters.
+    if (rows.mayDisplaceTimes && someTest(part, (one) => one.op === 'startsWith' && mayBeginTime(one.field))) continue;
+    const positioned = withPositions(part, rows);
+    if (positioned !== undefined) held.push(positioned);
+  }
   if (held.length === 0) return undefined;
   const where: Condition = held.length === 1 ? (held[0] as Condition) : { op: 'all', of: held };
   return { where, test: rowTestOfKeys(where), isWhole: held.length === parts.length };
@@ -65,6 +74,10 @@ export function rowFieldsReaderOf(paths: readonly string[]): (rowKey: Uint8Array
 
 function conjunctsOf(condition: Condition): Condition[] {
   return condition.op === 'all' ? condition.of.flatMap(conjunctsOf) : [condition];
+}
+
+function someTest(condition: Condition, holds: (test: PathCondition) => boolean): boolean {
+  return 'of' in condition ? [condition.of].flat().some((part) => someTest(part, holds)) : holds(condition);
 }
 
 function pathsOf(condition: Condition): string[] {

@@ -1,37 +1,47 @@
 // Whether one field equals a value of a condition, or lies beyond a limit. The manual has these rules as a table, in `queries.md`.
+//
+// Invariant: for a field and a value of one kind, the result is that of `compareValues`, or NaN.
 import { type Comparable, type Kind, kindOf } from './kind.ts';
 import { compareWithin, identityOf } from './order.ts';
-import { compareTimes, type Time, timeOfField, timeOfLimit } from './time.ts';
+import { compareTimes, timeOfField, timeOfLimit } from './time.ts';
+import { sortedTextOf, utcFormOf } from './time-text.ts';
 
-/** Makes the function that is below, at or above 0, as a field lies before, at or behind a limit. It gives NaN for a field of another kind. */
+/** Makes the function that is below, at or above 0, as a field lies before, at or behind a limit. It returns NaN for a field of another kind. */
 export function comparisonWith(limit: Comparable): (field: unknown) => number {
-  const time = timeOfLimit(limit);
-  if (time !== undefined) {
-    return (field) => {
-      const found = timeOfField(field);
-      return found === undefined ? Number.NaN : compareTimes(found, time);
-    };
-  }
   const kind = kindOf(limit) as Kind;
-  return (field) => (kindOf(field) === kind ? compareWithin(kind, field, limit) : Number.NaN);
+  const time = timeOfField(limit);
+  if (time === undefined) return (field) => (kindOf(field) === kind ? compareWithin(kind, field, limit) : Number.NaN);
+  const asTime = (field: unknown): number => {
+    const found = timeOfField(field);
+    return found === undefined ? Number.NaN : compareTimes(found, time);
+  };
+  if (timeOfLimit(limit) !== undefined) return asTime;
+  return (field) => (kindOf(field) === kind ? compareWithin(kind, field, limit) : asTime(field));
 }
 
 /** Makes the function that tells whether `comparisonWith` one of some values is 0 for a field. Null stands for null and for a missing field. */
 export function equalityWith(values: readonly (Comparable | null)[]): (field: unknown) => boolean {
   const primitives = new Set<unknown>();
   const objects = new Set<string>();
-  const times = new Set<string>();
+  /** The forms of the times in UTC, and their milliseconds, by which most fields are ruled out sooner. */
+  const forms = new Set<string>();
+  const milliseconds = new Set<number>();
   for (const value of values) {
-    const time = timeOfLimit(value);
-    if (time !== undefined) times.add(textOf(time));
-    else if (typeof value === 'object' && value !== null) objects.add(identityOf(value));
-    else primitives.add(value).add(twinOf(value));
+    const time = timeOfField(value);
+    if (time !== undefined) {
+      forms.add(utcFormOf(time));
+      milliseconds.add(time.ms);
+    }
+    if (typeof value !== 'object' || value === null) primitives.add(value).add(twinOf(value));
+    else if (time === undefined) objects.add(identityOf(value));
   }
   return (field) => {
     if (primitives.has(field ?? null)) return true;
     if (objects.size > 0 && typeof field === 'object' && objects.has(identityOf(field))) return true;
-    const time = times.size > 0 ? timeOfField(field) : undefined;
-    return time !== undefined && times.has(textOf(time));
+    if (forms.size === 0) return false;
+    if (typeof field === 'string') return forms.has(sortedTextOf(field));
+    const time = timeOfField(field);
+    return time !== undefined && milliseconds.has(time.ms) && forms.has(utcFormOf(time));
   };
 }
 
@@ -39,8 +49,4 @@ export function equalityWith(values: readonly (Comparable | null)[]): (field: un
 function twinOf(value: unknown): unknown {
   if (Number.isInteger(value)) return BigInt(value as number);
   return typeof value === 'bigint' && compareWithin('number', value, Number(value)) === 0 ? Number(value) : value;
-}
-
-function textOf({ ms, nanos }: Time): string {
-  return `${ms} ${nanos}`;
 }

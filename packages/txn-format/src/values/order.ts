@@ -1,6 +1,8 @@
 // One order of all values: by kind, and within a kind by value. What has no kind counts as null, and comes first.
+// A string of ISO 8601 sorts by its form in UTC, so two spellings of one time are equal.
 import { types } from 'node:util';
 import { type Kind, kindOf, kinds, type OrderedTemporal, temporalNameOf } from './kind.ts';
+import { daysSince1970, sortedTextOf } from './time-text.ts';
 
 /** Below, at or above 0, as a value lies before, at or behind another. */
 export function compareValues(left: unknown, right: unknown): number {
@@ -18,7 +20,7 @@ export function compareWithin(kind: Kind, left: unknown, right: unknown): number
       // JavaScript compares a number with a bigint exactly.
       return signOf(left as number, right as number);
     case 'string':
-      return compareCodePoints(left as string, right as string);
+      return compareCodePoints(sortedTextOf(left as string), sortedTextOf(right as string));
     case 'bytes':
       return Buffer.compare(left as Uint8Array, right as Uint8Array);
     default:
@@ -34,7 +36,7 @@ export function identityOf(value: unknown): string {
     case undefined:
       return '';
     case 'string':
-      return `"${value}`;
+      return `"${sortedTextOf(value as string)}`;
     case 'number':
       return `#${Number.isInteger(value) && !Number.isSafeInteger(value) ? BigInt(value as number) : value}`;
     case 'boolean':
@@ -56,12 +58,6 @@ export function nanosecondsOf(value: Date | OrderedTemporal): bigint {
   const { day, month, year } = (value as Temporal.PlainDate).withCalendar('iso8601');
   const midnight = BigInt(daysSince1970(year, month, day)) * 86_400_000_000_000n;
   return name === 'PlainDate' ? midnight : midnight + sinceMidnight(value as Temporal.PlainDateTime);
-}
-
-/** For a day of the Gregorian calendar, whose months count from 1. The calendar repeats itself after 400 years. */
-export function daysSince1970(year: number, month: number, day: number): number {
-  const cycles = Math.floor(year / 400) - 5;
-  return Date.UTC(year - 400 * cycles, month - 1, day) / 86_400_000 + 146_097 * cycles;
 }
 
 function sinceMidnight(time: Temporal.PlainTime | Temporal.PlainDateTime): bigint {

@@ -181,12 +181,14 @@ class Traffic {
   readonly methods = new Set<string | undefined>();
   /** The bytes in the requests. */
   asked = '';
+  requests = 0;
   #answered = '';
 
   readonly through = (inner: StoreChannels): StoreChannels => ({
     attempt: async (storeId, method, request, ...rest) => {
       const outcome = await inner.attempt(storeId, method, request, ...rest);
       this.methods.add(method.path.split('/').at(-1));
+      this.requests += 1;
       this.asked += bytesIn(request);
       this.#answered += bytesIn(outcome);
       return outcome;
@@ -328,6 +330,26 @@ test('while a node is of release 0.9, no store is asked to compare, and the resu
     expect(await items.by('owner').clear({ equals: 1, where })).toBe(1);
     expect(await items.clear({ where })).toBe(1);
     expect(traffic.asked).not.toMatch(/"op"|"sum":\["/);
+  };
+  await cluster.run(run());
+});
+
+test('a page between times in an index of JSON takes no more requests than one between numbers', async () => {
+  await using cluster = await TestCluster.start(1);
+  const traffic = new Traffic();
+  const events = cluster.createTransactionClient('client', traffic).collection('events');
+  const day = Date.parse('2027-01-01');
+  const run = async () => {
+    await events.put('a', { n: 5, ms: day, text: '2027-01-01T01:00+01:00' });
+    const requests: number[] = [];
+    for (const [on, gte] of Object.entries({ n: 5, ms: day, text: '2027-01-01' })) {
+      await events.createIndex(on, { on });
+      await events.by(on).count();
+      const before = traffic.requests;
+      expect((await events.by(on).page({ gte, limit: 5 })).entries).toHaveLength(1);
+      requests.push(traffic.requests - before);
+    }
+    expect(requests).toEqual([1, 1, 1]);
   };
   await cluster.run(run());
 });

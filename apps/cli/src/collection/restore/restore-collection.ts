@@ -1,7 +1,6 @@
 import type { RestoreSource } from '@flotilla/archive';
 import { type flotillapb, physicalAt, timeOfPhysical } from '@flotilla/protocol';
 import { formatTime } from '@flotilla/runtime';
-import { firstVersionOf } from '@flotilla/scheduler-client';
 import { queueCollectionPrefix, unknownTimeText } from '@flotilla/transaction';
 import { openRestoreSource, type SourceArguments } from '../../backup/open-source.ts';
 import { type CommandContext, CommandError, withConnection } from '../../command-context.ts';
@@ -63,9 +62,6 @@ async function restoreFrom(
       restore = begun;
       await begun.checkTarget();
       await withSavedCollection(context, { source, name: args.in, moment }, async (saved) => {
-        // An index is built after the entries are written, which is too late for a refusal.
-        if (saved.indexes.some((index) => index.needsCurrentRows))
-          await (await connection.records()).requireVersion(firstVersionOf('indexRows'), interrupt);
         if (saved.count > 0 || saved.indexes.length > 0) return begun.run(saved);
         const text = `the source has no collection ${JSON.stringify(args.in)} as of ${at}`;
         throw new CommandError(text, exitCode.notFound);
