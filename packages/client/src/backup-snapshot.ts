@@ -4,8 +4,8 @@ import { backoffMs, poll, retryPolicies } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
 import { type BackupSnapshot, endPart, OpenBackupSnapshot, type Part } from './backup-snapshot-reader.ts';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
-import { refusedError } from './call-failure.ts';
-import { RejectedError, UnavailableError } from './client-error.ts';
+import { exhaustionOf, refusedError } from './call-failure.ts';
+import { type ClientError, overloadedError, RejectedError, UnavailableError } from './client-error.ts';
 import type { StoreCallParts } from './store-channels.ts';
 
 interface LedRegion {
@@ -23,7 +23,7 @@ const { Backups } = flotillapb;
  * Takes a consistent snapshot of all regions, for which writes wait a moment; see `StoreBackupSnapshot` of the raftstore for why it is
  * consistent. Tries again while regions have no leader or change hands.
  *
- * @throws {ClientError} with code `unavailable`, `rejected` where a store's version knows no backups, `cancelled` or
+ * @throws {ClientError} with code `unavailable` (at once where a store is at its limit of backups), `rejected` where a store's version knows none, `cancelled` or
  * `deadlineExceeded`.
  */
 export async function takeBackupSnapshot(parts: StoreCallParts, options: CallOptions): Promise<BackupSnapshot> {
@@ -65,10 +65,13 @@ class SnapshotTaker {
     // Whoever does not answer now is not waited for while writes are held.
     const storeIds = await this.#present();
     const held = await Promise.all(storeIds.map((storeId) => this.#hold(storeId, holdMs)));
-    const begun = held.filter((part) => part !== undefined);
+    const begun = held.filter((part): part is Part => part !== undefined && !Error.isError(part));
     let isTaken = false;
     try {
       const led = ledRegions(begun);
+      // A store that leads no region is not needed.
+      const refusal = held.find((part) => Error.isError(part));
+      if (refusal !== undefined && gapIn(led) !== undefined) throw refusal;
       const gap = gapIn(led) ?? (await this.#take(begun, led));
       const released = await Promise.all(begun.map((part) => this.#release(part)));
       if (gap !== undefined) return gap;
@@ -97,10 +100,14 @@ class SnapshotTaker {
     return (await Promise.all(asked)).flat();
   }
 
-  /** Asks a store to hold writes; `undefined` if the store does not answer or is too busy. */
-  async #hold(storeId: number, holdMs: number): Promise<Part | undefined> {
+  /** Asks a store to hold writes. Returns `undefined` if the store does not answer, and an error if it is at its limit of backups. */
+  async #hold(storeId: number, holdMs: number): Promise<Part | ClientError | undefined> {
     const outcome = await this.#ask(storeId, Backups.holdWrites, { holdMs }, holdMs);
-    return outcome.type === 'answered' ? { storeId, ...outcome.response } : undefined;
+    if (outcome.type === 'answered') return { storeId, ...outcome.response };
+    const said = exhaustionOf(outcome.cause);
+    if (said === undefined) return undefined;
+    const text = `store ${storeId} says that ${said}, which is its limit`;
+    return overloadedError(text, maxHoldMs, { cause: outcome.cause });
   }
 
   /** Asks each store to keep a snapshot of the regions that it leads. Returns the reason if a store cannot. */

@@ -1,4 +1,5 @@
 import { type CallFailure, grpcStatus as status } from '@flotilla/rpc';
+import { lacksDescriptors } from '@flotilla/runtime';
 import {
   type ClientError,
   DamagedDataError,
@@ -19,6 +20,12 @@ export function isTooLarge(cause: unknown): boolean {
   return (cause as { readonly code?: unknown } | undefined)?.code === status.RESOURCE_EXHAUSTED;
 }
 
+/** What a store, also one of this process, has said of a limit that it has reached; `undefined` for any other cause. */
+export function exhaustionOf(cause: unknown): string | undefined {
+  const { code, details, message } = (cause ?? {}) as Partial<Record<'code' | 'details' | 'message', unknown>>;
+  return code === status.RESOURCE_EXHAUSTED || code === 'resourceExhausted' ? String(details ?? message) : undefined;
+}
+
 /** The error for a call that a store has ended because it met damaged data; `undefined` for any other cause. */
 export function damageError(name: string, cause: unknown): DamagedDataError | undefined {
   const { code, details } = (cause ?? {}) as { readonly code?: unknown; readonly details?: unknown };
@@ -27,6 +34,7 @@ export function damageError(name: string, cause: unknown): DamagedDataError | un
 
 /** What a store has said of a request that it did not begin, to follow a message; empty for any other cause. */
 export function reasonOf(cause: unknown): string {
+  if (lacksDescriptors(cause)) return ': too many open files';
   const { code, details } = (cause ?? {}) as { readonly code?: unknown; readonly details?: unknown };
   return code === status.FAILED_PRECONDITION && typeof details === 'string' ? `: ${details}` : '';
 }

@@ -1,5 +1,5 @@
 import { flotillapb, physicalPartOf, timestampIn } from '@flotilla/protocol';
-import { type FileWrite, type Runtime, whenAborted } from '@flotilla/runtime';
+import { type FileWrite, isOverloaded, type Runtime, whenAborted } from '@flotilla/runtime';
 import {
   clusterVersionOf,
   type OperatorClient,
@@ -75,7 +75,7 @@ export async function backUpCluster(
         }),
       );
     } catch (error) {
-      const mayRepeat = error instanceof UnavailableError && !(target.isStream && hasWritten);
+      const mayRepeat = error instanceof UnavailableError && !isOverloaded(error) && !(target.isStream && hasWritten);
       if (!mayRepeat || observer.signal.aborted || attempt === maxSnapshots) throw error;
       observer.onRepeat?.(error);
     }

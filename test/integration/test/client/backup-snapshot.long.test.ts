@@ -42,6 +42,20 @@ async function contentOf(snapshot: BackupSnapshot): Promise<Map<string, number>>
 }
 
 describe('a consistent snapshot of the cluster', () => {
+  it('tells a fifth caller of the limit of four at once, and serves that caller when one has ended', async () => {
+    await using cluster = await TestCluster.start(3, { seed: 1 });
+    const taker = createTaker(cluster);
+    const four: BackupSnapshot[] = [];
+    while (four.length < 4) four.push(await cluster.run(taker.takeCut(), 60_000));
+    const refusal = await cluster.run(
+      taker.takeCut().catch((error: unknown) => error),
+      1_000,
+    );
+    expect(refusal).toMatchObject({ code: 'unavailable', message: expect.stringMatching(/4 backups .* limit/) });
+    await cluster.run(four[0]!.close(), 60_000);
+    expect(await cluster.run(taker.takeCut(), 60_000)).toBeDefined();
+  });
+
   for (const seed of [1, 2, 3]) {
     it(`has no write without those that were acknowledged before it was sent, from seed ${seed}`, async () => {
       await using cluster = await TestCluster.start(3, { seed, syncMs: { min: 0, max: 5 } });
