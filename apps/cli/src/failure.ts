@@ -42,6 +42,7 @@ const exitCodeOfCode = new Map<string, ExitCode>([
   ['lockTimeout', exitCode.notDone],
   ['transactionTooLarge', exitCode.badData],
   ['aborted', exitCode.notDone],
+  ['snapshotExpired', exitCode.notDone],
   ['duplicate', exitCode.notDone],
   ['unsupported', exitCode.notDone],
 ]);

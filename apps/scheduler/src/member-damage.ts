@@ -1,7 +1,8 @@
 import { DamageError, type Engine } from '@flotilla/engine';
 import { meaningOf, reasonOf } from '@flotilla/program';
+import { hasCode, lacksDescriptors } from '@flotilla/runtime';
 import type { SchedulerMember } from '@flotilla/scheduler';
-import { StartError } from './start-error.ts';
+import { StartError, toStartError } from './start-error.ts';
 
 /** The codes with which the engine and the member report damage. */
 const damageCodes = {
@@ -34,14 +35,20 @@ export class MemberDamage extends StartError {
   }
 }
 
-/** Resolves when the scrub, or the member itself, finds damage. */
-export function whenDamaged(member: SchedulerMember, { integrity, path }: Engine): Promise<MemberDamage> {
+/** Whether a member's failure ends its run although nothing is damaged. */
+export function hasStopped(failure: unknown): boolean {
+  return hasCode(failure, 'filesLost') || lacksDescriptors(failure);
+}
+
+/** Resolves when the scrub or the member itself finds damage, or the member has stopped. */
+export function whenEnded(member: SchedulerMember, { integrity, path }: Engine): Promise<StartError> {
   return new Promise((resolve) => {
     const hear = (cause: unknown): void => {
       const damage = MemberDamage.of('the scheduler has stopped', cause);
       if (damage !== undefined) resolve(damage);
+      else if (hasStopped(cause)) resolve(toStartError('the scheduler has stopped', cause));
     };
-    member.cores.subscribe({ error: hear });
+    void member.failed.then(hear);
     integrity?.onDamage((damage) => hear(new DamageError([damage], path)));
     if (integrity !== undefined && integrity.damage.length > 0) hear(new DamageError(integrity.damage, path));
   });

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { createMachineClient } from '@flotilla/client';
 import { followAccess, machineRange } from '@flotilla/coordination/machine';
 import { type Engine, isDirectoryLocked } from '@flotilla/engine';
-import { insecureWarning, RunRecord, trustedSitesOf } from '@flotilla/program';
+import { insecureWarning, RunRecord, reasonOf, trustedSitesOf } from '@flotilla/program';
 import type { Runtime } from '@flotilla/runtime';
 import { hostOf } from '@flotilla/runtime';
 import {
@@ -20,6 +20,7 @@ import {
   createSchedulerMetrics,
   createWaitNotice,
   defaultServerConfig,
+  describeHolderOf,
   formatListenAddress,
   type GrpcServerOptions,
   RememberedMembers,
@@ -38,7 +39,7 @@ import {
 import { registerLogMetrics } from '@flotilla/server/metrics';
 import type { SchedulerAppConfig } from './config.ts';
 import { openDataDirectory, runRecordName } from './data-directory.ts';
-import { MemberDamage, whenDamaged } from './member-damage.ts';
+import { hasStopped, MemberDamage, whenEnded } from './member-damage.ts';
 import { directoryInUse, StartError, toStartError } from './start-error.ts';
 
 /** How a scheduler is started. */
@@ -57,8 +58,8 @@ export interface SchedulerRun {
   readonly listen: string;
   readonly http: string;
   readonly dataDir: string;
-  /** Resolves when damage is found in the database. */
-  readonly damaged: Promise<MemberDamage>;
+  /** Resolves when the run has to end: with a `MemberDamage`, or after the loss of its files or a lack of descriptors. */
+  readonly ended: Promise<StartError>;
   /** May be called twice. */
   close(): Promise<void>;
 }
@@ -120,6 +121,7 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
   opened.push(http);
   const listen = formatListenAddress(grpc.address);
   const contact = { address: config.advertise ?? listen, endpoints, members, runtime, signal };
+  await attempt('cannot advertise', () => refuseTakenAddress(config, runtime, signal));
   clusterAddresses.own = contact.address;
   if (damage !== undefined) {
     const onWait = createWaitNotice(
@@ -147,7 +149,7 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
     listen,
     http: formatListenAddress(http.address),
     dataDir,
-    damaged: whenDamaged(member, engine),
+    ended: whenEnded(member, engine),
     close,
   };
 }
@@ -163,6 +165,17 @@ async function protect(
   const certificates = await CertificateFiles.open({ directory: config.certs, name: 'node' }, world);
   opened.push({ close: async () => certificates.close() });
   return { ...world, certificates };
+}
+
+async function refuseTakenAddress(
+  { advertise }: SchedulerAppConfig,
+  runtime: Runtime,
+  signal: AbortSignal,
+): Promise<void> {
+  const holder = advertise === undefined ? undefined : await describeHolderOf(advertise, runtime, signal);
+  if (holder === undefined) return;
+  const message = `this scheduler cannot have the address ${advertise}, because ${holder} is alive at it; give each process an address of its own (--advertise)`;
+  throw new StartError('portInUse', message);
 }
 
 interface MemberParts {
@@ -307,6 +320,7 @@ function serveHttp(
   const reasons = (): string[] => {
     const { member } = host;
     if (member === undefined) return ['this process has no member of the scheduler yet'];
+    if (hasStopped(member.failure)) return [reasonOf(member.failure)];
     if (!member.status().isHealthy) return ['the storage failed; a restart is needed'];
     return member.leader === undefined ? ['no member of the scheduler leads'] : [];
   };

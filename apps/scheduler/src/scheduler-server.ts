@@ -1,5 +1,13 @@
 import { portOf } from '@flotilla/program';
-import { type Runtime, untilAborted } from '@flotilla/runtime';
+import {
+  hasFreeDescriptors,
+  lacksDescriptors,
+  poll,
+  type Runtime,
+  retry,
+  retryPolicies,
+  untilAborted,
+} from '@flotilla/runtime';
 import type { SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import type { SchedulerAppConfig } from './config.ts';
@@ -7,7 +15,7 @@ import { MemberDamage } from './member-damage.ts';
 import { type RunOptions, type SchedulerRun, startRun } from './scheduler-run.ts';
 import { type StartError, toStartError } from './start-error.ts';
 
-/** A scheduler that serves. After damage to its database it starts again by itself, as a new member on the same addresses. */
+/** A scheduler that serves. After damage to its database it starts again by itself, as a new member on the same addresses. After a lack of file descriptors it starts again as the same member. */
 export interface SchedulerServer {
   /** The scheduler itself. @throws {SchedulerError} with code `unavailable` while another member leads. */
   readonly core: SchedulerCore;
@@ -16,7 +24,7 @@ export interface SchedulerServer {
   readonly listen: string;
   readonly http: string;
   readonly dataDir: string;
-  /** Resolves when the scheduler has found damage that it cannot heal; it must be closed then. */
+  /** Resolves when the scheduler has found damage that it cannot heal, or has lost its files; it must be closed then. */
   readonly failed: Promise<StartError>;
   /** Ends calls, writes what is unwritten and closes the database. May be called twice. */
   close(): Promise<void>;
@@ -44,9 +52,15 @@ export async function startSchedulerServer(
   const closing = new AbortController();
   const supervise = async (): Promise<never> => {
     for (;;) {
-      const damage = await untilAborted(run.damaged, closing.signal);
+      const end = await untilAborted(run.ended, closing.signal);
+      const damage = end instanceof MemberDamage ? end : undefined;
       await run.close();
-      run = await startHealed({ config: boundConfig, runtime, signal: closing.signal, damage });
+      if (damage === undefined && !lacksDescriptors(end)) throw end;
+      const plan = { policy: retryPolicies.outage, signal: closing.signal, mayRetry: lacksDescriptors };
+      run = await retry(runtime, plan, async () => {
+        await poll(runtime, plan, hasFreeDescriptors);
+        return startHealed({ config: boundConfig, runtime, signal: closing.signal, damage });
+      });
       runtime.logger.info('the scheduler serves again', { memberId: run.member.memberId });
     }
   };

@@ -21,6 +21,7 @@ export class StartError extends ProgramError<StartErrorCode, ExitCode> {
 
 const meaningOfCode: Readonly<Record<string, StartErrorCode>> = {
   ...commonMeanings,
+  filesLost: 'damagedData',
   notASchedulerDatabase: 'damagedData',
   otherCluster: 'damagedData',
 };

@@ -5,11 +5,11 @@ import { type ExitCode, exitCode } from './exit-code.ts';
  * Why a node does not start, or has stopped.
  *
  * - `invalidCertificates`: the certificates cannot be used.
- * - `damagedData`: the node cannot heal its damaged data; the message names the file.
+ * - `damagedData`: the node cannot heal its damaged data, or they were deleted while it ran; the message names the file.
  * - `snapshotRefused`: the snapshot of etcd cannot be used.
  * - `archiveIncomplete`: the node has stopped, and its archive lacks writes. Keep the directory: the next start sends them.
  * - `internal`: the program has a fault.
- * - `portInUse`: the node cannot listen on an address.
+ * - `portInUse`: the node cannot listen on an address, or another node is alive at the one that it advertises.
  * - `directoryNotWritable`: the data directory cannot be written, for instance because the disk is full; the message says what to do.
  * - `directoryInUse`: another process uses the data directory.
  * - `otherCluster`: the data directory belongs to another cluster, or to a second cluster at the address of the first.
@@ -60,6 +60,7 @@ const meaningOfCode: Readonly<Record<string, NodeErrorCode>> = {
   engineNotFound: 'damagedData',
   corruptedRecord: 'damagedData',
   corrupted: 'damagedData',
+  filesLost: 'damagedData',
   notReadable: 'snapshotRefused',
   notADatabase: 'snapshotRefused',
   damaged: 'snapshotRefused',

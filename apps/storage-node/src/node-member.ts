@@ -19,6 +19,8 @@ export interface NodeMemberOptions {
   readonly cleanup: CleanupStack;
   /** The process's place for a member. Its services are served where the node is reached. */
   readonly host: SchedulerHost;
+  /** The marks of the scheduler that the node's store has kept. */
+  readonly recordedMarks?: Uint8Array | undefined;
   /** Where the other nodes reach this one, as host:port. */
   readonly address: string;
 }
@@ -35,13 +37,13 @@ export class NodeMember {
 
   /** Opens the first member of a cluster, one that is invited, or the one that was there before. */
   async open(invitation?: Invitation): Promise<SchedulerMember> {
-    const { address, config, directory, host, probe, runtime, watch } = this.#options;
+    const { address, config, directory, host, probe, recordedMarks, runtime, watch } = this.#options;
     this.#engine ??= await openMemberDatabase({ path: directory.schedulerPath }, runtime);
     const engine = this.#engine;
     const own = { name: nodeMemberName, address, config: { maxPeerCount: config.maxPeerCount } };
     const disk = { diskStallMs: config.diskStallMs, isDiskSick: () => probe?.hasSickDisk === true };
     const isStarved = () => probe?.isStarved === true;
-    const member = await host.open({ ...own, ...disk, isStarved, engine, runtime, invitation });
+    const member = await host.open({ ...own, ...disk, isStarved, engine, runtime, invitation, recordedMarks });
     watch.watchMember(member, engine);
     return member;
   }

@@ -1,5 +1,4 @@
-import type { EngineReader } from '@flotilla/engine';
-import { isDirectoryLocked } from '@flotilla/engine';
+import { isDirectoryLocked, schedulerMarksKey } from '@flotilla/engine';
 import type { RaftStore } from '@flotilla/raftstore';
 import { Closing, type Runtime } from '@flotilla/runtime';
 import type { AskedStore } from '@flotilla/scheduler-client';
@@ -21,12 +20,13 @@ import {
 import { registerQueueMetrics, registerSizeMetrics } from '@flotilla/server/metrics';
 import { createTransactionClient } from '@flotilla/transaction';
 import { Registry } from 'prom-client';
+import { refuseTakenAddress } from './address-check.ts';
 import { CleanupStack } from './cleanup-stack.ts';
 import { ClusterGuard } from './cluster-guard.ts';
 import { ClusterLook } from './cluster-look.ts';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { type DataDirectory, inspectDataDirectory, openDataDirectory, recordIdentity } from './data-directory.ts';
-import { directoryInUse, openDatabases } from './databases.ts';
+import { type Databases, directoryInUse, openDatabases } from './databases.ts';
 import { refuseJoining, takeOverEmbedded } from './embedded-directory.ts';
 import { openClientPorts } from './etcd/client-ports.ts';
 import { forceNewCluster, forgetForcing } from './etcd/force-new-cluster.ts';
@@ -88,6 +88,8 @@ export interface NodeRun {
   readonly addresses: NodeAddresses;
   /** Resolves when the run has to be stopped. */
   readonly ended: Promise<RunEnd>;
+  /** As `Engine.findLoss`, for the store's databases. */
+  findLoss(): Error | undefined;
   /** Hands leadership over and closes everything. May be called twice. */
   stop(closing?: Closing): Promise<void>;
 }
@@ -153,7 +155,7 @@ async function start(context: StartContext): Promise<NodeRun> {
   const nodeConsole = new NodeConsole({ ...context, playground: context.playground });
   const { address, etcdPorts, grpc, http, listen } = await unlessInUse(found, async () => {
     const ports = await openPorts(context, host, nodeConsole, () => opened.store);
-    await refuseTwin(found, ports.address, runtime);
+    await checkAddress(context, found, ports.address);
     const checked = { ...context, directory: found, members };
     await checkFirstStart(checked);
     // Up to here the directory is as it was found.
@@ -171,7 +173,7 @@ async function start(context: StartContext): Promise<NodeRun> {
   await steps.renewMember(address);
   const starting = { ...context, directory: steps.directory, host, address };
   const founding = new Founding(starting);
-  const linking = linkScheduler({ ...starting, founding, guard, members });
+  const linking = linkScheduler({ ...starting, founding, guard, members, ...storeFactsOf(early, opened) });
   const link = await (early === undefined
     ? linking
     : withStandby({ ...starting, databases: early, etcdPorts }, linking));
@@ -212,7 +214,23 @@ async function start(context: StartContext): Promise<NodeRun> {
   probe.phase = 'serving';
   const { clientUrls: etcd, metricsUrls: etcdMetrics } = etcdPorts;
   const further = { ...(etcd.length > 0 && { etcd }), ...(etcdMetrics.length > 0 && { etcdMetrics }) };
-  return runOf({ ...context, host }, serving, databases.kv, link, { grpc: listen, http, ...further });
+  return runOf({ ...context, host }, serving, databases, link, { grpc: listen, http, ...further });
+}
+
+/** Refuses a start as, or at the address of, a node that is running. */
+async function checkAddress(
+  { config, runtime, signal }: StartContext,
+  found: DataDirectory,
+  address: string,
+): Promise<void> {
+  await refuseTwin(found, address, runtime);
+  await refuseTakenAddress(found, config.advertise, runtime, signal);
+}
+
+/** What the node's scheduler and its survey need to know of its store. */
+function storeFactsOf(databases: Databases | undefined, opened: { readonly store?: ServingStore }) {
+  const recordedMarks = databases?.raft.getSync(schedulerMarksKey);
+  return { recordedMarks, servedStoreId: () => opened.store?.store.storeId ?? 0 };
 }
 
 /** What the node's store would tell a look at the cluster. */
@@ -275,7 +293,7 @@ async function openDirectory(context: StartContext, members: RememberedMembers):
 function runOf(
   context: StartContext & { readonly host: SchedulerHost },
   { archive, store, transactions, failed }: ServingStore,
-  data: EngineReader,
+  { kv: data, raft }: Databases,
   link: SchedulerLink,
   addresses: Omit<NodeAddresses, 'scheduler'>,
 ): NodeRun {
@@ -302,6 +320,7 @@ function runOf(
     link,
     addresses: { ...addresses, scheduler: link.address },
     ended: watch.ended,
+    findLoss: () => data.findLoss?.() ?? raft.findLoss?.(),
     stop(closing = Closing.of(runtime, undefined, stopMsOf(context.config))) {
       if (stopping === undefined) context.probe.phase = 'stopping';
       const stop = () => stopNode(context, hasFailed ? undefined : { archive, host: context.host, store }, closing);

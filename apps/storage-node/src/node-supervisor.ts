@@ -3,7 +3,12 @@ import {
   type CloseOptions,
   type Closing,
   closeOptionCheck,
+  hasFreeDescriptors,
+  lacksDescriptors,
+  poll,
   type Runtime,
+  retry,
+  retryPolicies,
   SingleClose,
   untilAborted,
   withSharedBeat,
@@ -39,9 +44,12 @@ type SupervisorOptions = Pick<
 };
 type LastingParts = Omit<RunOptions, 'signal' | 'onWait'>;
 
+/** A stopped run tells its callers the cause for this long. Then it is closed, since its own connections may be what takes the descriptors. */
+const shortagePatienceMs = 30_000;
+
 const checkCloseOptions = closeOptionCheck('close');
 
-/** Runs a node, and starts it again on the same addresses whenever damage ends a run. */
+/** Runs a node, and starts it again on the same addresses whenever damage or a lack of file descriptors ends a run. */
 export class NodeSupervisor {
   /** Resolves when the node cannot go on. */
   readonly failed: Promise<NodeError>;
@@ -92,6 +100,11 @@ export class NodeSupervisor {
     return this.#isRestarting;
   }
 
+  /** The failure for which the latest run is closed, until the node serves again. */
+  get stoppedFor(): string | undefined {
+    return this.#isRestarting || this.#closing.signal.aborted ? this.#parts.probe.failure : undefined;
+  }
+
   /** The runtime with the node's certificates and links. */
   get runtime(): Runtime {
     return this.#parts.runtime;
@@ -124,24 +137,41 @@ export class NodeSupervisor {
     try {
       for (;;) {
         const end = await untilAborted(this.#run.ended, signal);
-        if (end instanceof FoundDamage) {
+        if (end !== 'reopen') probe.failure = end.message;
+        if (lacksDescriptors(end)) {
+          runtime.logger.error(`${probe.failure}. The node starts again when it has free file descriptors`);
+          await poll(
+            runtime,
+            { policy: retryPolicies.outage, signal, timeoutMs: shortagePatienceMs },
+            hasFreeDescriptors,
+          );
+        } else if (end instanceof FoundDamage) {
           runtime.logger.error(`${end.message}. The node starts again`);
           healing.noteStop(end);
         } else if (end !== 'reopen') {
           throw end;
         }
-        healing.restarts += 1;
+        const loss = this.#run.findLoss();
+        if (loss !== undefined) throw toNodeError('the store has stopped', loss);
+        if (!lacksDescriptors(end)) healing.restarts += 1;
         this.#isRestarting = true;
         await this.#run.stop();
         signal.throwIfAborted();
-        this.#run = await startHealedRun({ ...this.#parts, signal });
+        const plan = { policy: retryPolicies.outage, signal, mayRetry: lacksDescriptors };
+        this.#run = await retry(runtime, plan, async () => {
+          await poll(runtime, plan, hasFreeDescriptors);
+          return startHealedRun({ ...this.#parts, signal });
+        });
         this.#isRestarting = false;
+        probe.failure = undefined;
         runtime.logger.info('the node serves again', { storeId: this.#run.store.storeId });
       }
     } catch (error) {
       if (signal.aborted) return undefined;
       probe.phase = 'failed';
-      return toNodeError('the node cannot start again', error);
+      const failure = toNodeError('the node cannot start again', error);
+      probe.failure = failure.message;
+      return failure;
     }
   }
 }

@@ -18,6 +18,8 @@ export class ReadinessProbe {
   phase: NodePhase = 'starting';
   /** Why a node that heals cannot go on yet. */
   waitsFor: string | undefined;
+  /** Why the node has stopped serving, until it serves again. */
+  failure: string | undefined;
   /** What the cluster lacks, for as long as it is being founded. */
   founding: string | undefined;
   #store: Pick<RaftStore, 'cpuShortage' | 'diskTrouble' | 'status'> | undefined;
@@ -46,6 +48,7 @@ export class ReadinessProbe {
 
   read(): Readiness {
     const reasons = this.phase === 'serving' ? this.#leaderless() : [`the node is ${this.phase}`];
+    if (this.failure !== undefined) reasons.push(this.failure);
     if (this.phase === 'healing' && this.waitsFor !== undefined) reasons.push(this.waitsFor);
     if (this.phase === 'serving' && this.founding !== undefined) reasons.push(this.founding);
     if (this.phase === 'serving' && this.hasSickDisk)

@@ -71,6 +71,8 @@ export interface SchedulerLinkOptions extends NodeMemberOptions {
   readonly onWait?: WaitListener | undefined;
   /** Hears whether an empty node founds its cluster or joins it, before it does. */
   readonly founding?: Pick<Founding, 'begin'> | undefined;
+  /** The store that the node serves, or 0. */
+  readonly servedStoreId?: (() => number) | undefined;
   /** The users' permissions. */
   readonly access?: AccessList | undefined;
 }
@@ -102,6 +104,7 @@ export async function linkScheduler(parts: SchedulerLinkOptions): Promise<Schedu
   const survey = host.beginSurvey(
     {
       ...{ address, join: addressList(config.join), runtime, ownState },
+      servedStoreId: parts.servedStoreId,
       onGivenUp: (at) => guard.givenUp(at),
       onRival: (rival) => guard.rival(rival),
     },

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { createRawClient, type LocalStore } from '@flotilla/client';
 import type { Runtime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import { createTransactionClient } from '@flotilla/transaction';
 import type { StorageNodeConfig } from './config.ts';
 import { NodeSupervisor } from './node-supervisor.ts';
@@ -85,7 +85,12 @@ function currentSchedulerClient(supervisor: NodeSupervisor): SchedulerClient {
     get(_target, name) {
       const read = (): unknown => Reflect.get(supervisor.run.link.client, name);
       if (typeof read() !== 'function') return read();
-      return (...args: unknown[]) => Reflect.apply(read() as () => unknown, supervisor.run.link.client, args);
+      return (...args: unknown[]) => {
+        const { stoppedFor } = supervisor;
+        if (stoppedFor !== undefined && name !== 'close')
+          return Promise.reject(new SchedulerError('unavailable', stoppedFor));
+        return Reflect.apply(read() as () => unknown, supervisor.run.link.client, args);
+      };
     },
   });
 }

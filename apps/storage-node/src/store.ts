@@ -51,6 +51,7 @@ import type { Databases } from './databases.ts';
 import { sizeOfDirectory } from './directory-size.ts';
 import { etcdMemberOf } from './etcd/client-ports.ts';
 import { toPartError } from './healing/damage-of-error.ts';
+import { stopsNode } from './healing/found-damage.ts';
 import { coordinationHeapBytes } from './heap-share.ts';
 import { retentionOf } from './history-retention.ts';
 import { updateMarker } from './marker.ts';
@@ -152,6 +153,8 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
       firstData: await firstDataOf(parts),
       directoryFormat: { format, mark },
       otherDiskWork: () => parts.host?.member?.diskWork,
+      otherFailure: () => [parts.host?.member?.failure].find(stopsNode),
+      schedulerMarks: () => parts.host?.member?.core?.marks,
       cpuGauge: config.diskStallMs === 0 ? undefined : cpuGaugeOf(runtime),
       onFatal: fail,
       signal,
@@ -219,6 +222,8 @@ async function openWithScheduler(
   using _end = { [Symbol.dispose]: () => wait?.[Symbol.dispose]() };
   const mayRetry = (error: unknown): boolean => {
     signal.throwIfAborted();
+    // The one thing that a registration finds impossible is the address of another store.
+    if (isSchedulerError(error, 'impossible')) throw new NodeError('portInUse', error.message, { cause: error });
     if (!isSchedulerError(error, 'unavailable'))
       throw toPartError('store', `cannot open the store in ${directory.path}`, error, directory.identity);
     runtime.logger.warn('the store waits for a leader of the scheduler', { reason: error.message });

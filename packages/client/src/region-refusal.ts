@@ -72,7 +72,7 @@ export function describeRefusal(error: errorpb.Error, regionId: number): string 
   const kinds = Object.entries(error)
     .filter(([field, value]) => field !== 'message' && value !== undefined)
     .map(([field]) => field);
-  const reason = error.serverIsBusy?.reason ?? '';
+  const reason = (error.serverIsBusy ?? error.regionNotFound ?? error.outcomeUnknown)?.reason ?? '';
   const kind = kinds.join(', ') || 'an error without a kind';
   const advice = isBusyBy(error, 'diskFull') ? fullDiskAdvice : '';
   return `region ${regionId} answered ${kind}${reason === '' ? '' : `: ${reason}`}${advice}`;

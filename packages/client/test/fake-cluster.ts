@@ -237,7 +237,7 @@ export class FakeCluster {
     const regionId = context?.regionId ?? 0;
     const entry = this.regions.find(({ region }) => region.id === regionId);
     if (!entry?.region.peers.some((peer) => peer.storeId === storeId)) {
-      return errorpb.Error.create({ regionNotFound: { regionId } });
+      return errorpb.Error.create({ regionNotFound: { regionId, reason: undefined } });
     }
     if (entry.leaderStoreId !== storeId && context?.replicaRead !== true) {
       return errorpb.Error.create({ notLeader: { regionId, leader: peerOf(entry) } });

@@ -51,7 +51,7 @@ describe('following leaders and regions', () => {
     const { client, cluster } = await startTestCluster();
     await client.put(bytes('a'), bytes('1'));
     cluster.misbehave = faults(
-      { type: 'refuse', error: { regionNotFound: { regionId: 1 } } },
+      { type: 'refuse', error: { regionNotFound: { regionId: 1, reason: undefined } } },
       {
         type: 'refuse',
         error: { keyNotInRegion: { key: bytes('a'), regionId: 1, startKey: bytes(''), endKey: bytes('') } },

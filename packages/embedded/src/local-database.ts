@@ -45,11 +45,14 @@ export interface LocalDatabase {
   beginServing(): Promise<void>;
   /** Makes the database the successor of those that a backup came from. */
   inherit(timestampMs: number, formerClusterIds: readonly number[]): Promise<void>;
+  /** Closes a database that has stopped. Its archive goes on at the next opening, as after a crash. */
+  abandon(): Promise<void>;
   /** The options limit the wait for the archive. The files are closed however long that takes. @throws {BackupError} after that, if the archive lacks writes. */
   close(options?: CloseOptions): Promise<void>;
 }
 
-type LocalUse = Pick<LocalNodeOptions, 'catchesUp' | 'mayMark' | 'servesOnlyThisProcess'> & {
+/** How a database in this process is used. */
+export type LocalUse = Pick<LocalNodeOptions, 'catchesUp' | 'mayMark' | 'onShortage' | 'servesOnlyThisProcess'> & {
   readonly clientName?: string | undefined;
 };
 
@@ -97,10 +100,10 @@ export async function openLocalDatabase(
     await transactions.whenClosed();
     return node.close();
   };
-  const close = async (): Promise<void> => {
+  const close = async (completes: boolean): Promise<void> => {
     await upkeep.close();
     try {
-      await archive?.close();
+      await archive?.close({ completes });
     } finally {
       await closeNode();
     }
@@ -142,7 +145,8 @@ export async function openLocalDatabase(
       }
     },
     inherit: async (timestampMs, formerClusterIds) => node.inherit?.(timestampMs, formerClusterIds),
-    close: () => keepingAlive(runtime, close()),
+    abandon: () => keepingAlive(runtime, close(false)),
+    close: () => keepingAlive(runtime, close(true)),
   };
 }
 

@@ -193,6 +193,10 @@ export class ClassicLevelEngine implements Engine, EveryMember {
     return this.#engine().approximateSize(range);
   }
 
+  findLoss(): EngineError | undefined {
+    return this.#closing === undefined ? this.#database.findLoss() : undefined;
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#database.leave().finally(this.#release);
     return this.#closing;

@@ -10,6 +10,7 @@ import { FlotillaError } from '@flotilla/runtime';
  * - `engineReadOnly`: a write to an engine that was opened for reading.
  * - `engineFailed`: an earlier write failed, so that later ones could not be recovered; open it again.
  * - `engineIo`: the system's I/O failed; `cause` has its error.
+ * - `filesLost`: a file of an open database was deleted, moved or replaced.
  * - `diskFull`: no space, quota or inodes left.
  * - `snapshotClosed`: a snapshot used after its `close`.
  * - `invalidKey`: an empty key.
@@ -23,6 +24,7 @@ export type EngineErrorCode =
   | 'engineReadOnly'
   | 'engineFailed'
   | 'engineIo'
+  | 'filesLost'
   | 'diskFull'
   | 'snapshotClosed'
   | 'invalidKey'

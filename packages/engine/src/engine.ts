@@ -1,4 +1,5 @@
 import type { DiskWork } from './disk-work.ts';
+import type { EngineError } from './engine-error.ts';
 import type { WriteFlow } from './flow/write-flow.ts';
 import type { Integrity } from './integrity/integrity.ts';
 import type { KeyRange } from './key-range.ts';
@@ -120,5 +121,10 @@ export interface Engine extends EngineReader {
   snapshot(ranges?: readonly KeyRange[]): EngineSnapshot;
   /** Bytes the range takes up on disk, roughly. */
   approximateSize(range: KeyRange): Promise<number>;
+  /**
+   * Returns an error with code `filesLost` if a file that the next opening needs was deleted, moved or replaced. Writes still succeed then,
+   * and end with the process, so an owner asks about once a second. Absent where an engine has no files.
+   */
+  findLoss?(): EngineError | undefined;
   close(): Promise<void>;
 }

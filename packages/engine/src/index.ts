@@ -39,6 +39,7 @@ export type { EngineLimits } from './engine-limits.ts';
 export { DebtMeter } from './flow/debt-meter.ts';
 export type { LevelSizes, LevelSource } from './flow/level-sizes.ts';
 export { type CompactionDebt, type FlowController, operationOverheadBytes, type WriteFlow } from './flow/write-flow.ts';
+export { HeldFile } from './held-file.ts';
 export type { ChecksumOptions } from './integrity/add-checksums.ts';
 export { type Damage, DamageError, describeDamage } from './integrity/damage.ts';
 export { DamageList } from './integrity/damage-list.ts';
@@ -75,6 +76,7 @@ export {
   regionRaftRange,
   regionStateKey,
   type StoredFamily,
+  schedulerMarksKey,
   storedFamilies,
   storeIdentKey,
   storeRecordRange,

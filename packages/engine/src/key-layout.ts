@@ -4,6 +4,7 @@
 //   database mark     01 00                                     both
 //   prepare bootstrap 01 01                                     kv
 //   store ident       01 02                                     kv
+//   scheduler's marks 01 04                                     raft
 //   log entry         01 02 region 01 index                     raft
 //   raft state        01 02 region 02                           raft
 //   apply state       01 02 region 03                           kv
@@ -54,6 +55,8 @@ export const databaseMarkKey: Uint8Array = Uint8Array.of(localPrefix, 0x00);
 export const prepareBootstrapKey: Uint8Array = Uint8Array.of(localPrefix, 0x01);
 /** `01 02`: the store's cluster and id. */
 export const storeIdentKey: Uint8Array = Uint8Array.of(localPrefix, 0x02);
+/** `01 04`: how far the scheduler in the store's process had come when the raft log was last written. */
+export const schedulerMarksKey: Uint8Array = Uint8Array.of(localPrefix, 0x04);
 
 /** Everything in the kv database that is not data. */
 export const ownRecordsRange: KeyRange = { start: Uint8Array.of(localPrefix), end: Uint8Array.of(localPrefix + 1) };

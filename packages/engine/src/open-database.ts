@@ -55,6 +55,11 @@ export class OpenDatabase {
     return this.#hosting?.checked.integrity;
   }
 
+  /** As `Engine.findLoss`. A guest leaves the look to its host. */
+  findLoss(): EngineError | undefined {
+    return this.#hosting?.checked.integrity.findLoss();
+  }
+
   /** Adds a user. Returns false if the database is already being closed; `closed` tells when that is done. */
   enter(): boolean {
     if (this.#closing !== undefined) return false;

@@ -1,5 +1,5 @@
 import { revokeFormerSessions } from '@flotilla/coordination';
-import { openLocalDatabase, ownerOtherThanRoot } from '@flotilla/embedded';
+import { openSupervisedDatabase, ownerOtherThanRoot } from '@flotilla/embedded';
 import { EngineError } from '@flotilla/engine';
 import { createSystemRuntime, hasCode, silentLogger } from '@flotilla/runtime';
 import type { NameOption } from './client-name.ts';
@@ -20,7 +20,7 @@ export async function openAlone(
 ): Promise<Database> {
   if (directory !== undefined) await refuseOtherOwner(directory);
   const alone = { catchesUp: true, clientName: options.name, servesOnlyThisProcess: true };
-  const local = await openLocalDatabase(directory, options.versionLifetimeMs, alone).catch(adviseSharing);
+  const local = await openSupervisedDatabase(directory, options.versionLifetimeMs, alone).catch(adviseSharing);
   await local.whenLeading();
   if (archive !== undefined) await local.startArchive(archive, true);
   const { localStore, schedulerClient, sessions } = local;

@@ -98,6 +98,10 @@ export interface OpenRaftStoreOptions {
   readonly diskSpace?: DiskSpace | undefined;
   /** The operations of another database of this process, such as the scheduler's. When they hang, the store's disk counts as sick. */
   readonly otherDiskWork?: (() => DiskWork | undefined) | undefined;
+  /** Asked with each look at the disk. Returns why another database of the store's directory cannot go on, which then stops the store too. */
+  readonly otherFailure?: (() => unknown) | undefined;
+  /** As that of the `LogWriter`: the marks of the scheduler in this process, which the store keeps with its raft log. */
+  readonly schedulerMarks?: (() => Uint8Array | undefined) | undefined;
   /** With it, a store that gets far less CPU time than the others hands over what it leads. */
   readonly cpuGauge?: CpuGauge | undefined;
   /** Whether snapshots and split checks work on threads that open the same kv database (by default), or in this thread. */

@@ -100,6 +100,12 @@ export function invalidRequest(field: string, reason: string): errorpb.Error {
   });
 }
 
+/** The store has stopped for a reason that its callers should read. They go on to the region's other replicas, if any. Nothing took effect. */
+export function storeStopped({ message }: Error, regionId: number): errorpb.Error {
+  const reason = `the store has stopped: ${message}`;
+  return errorpb.Error.create({ message: reason, regionNotFound: errorpb.RegionNotFound.create({ regionId, reason }) });
+}
+
 /** A read has met damage in the region's data. That is final unless another replica can take the region over. Nothing took effect. */
 export function dataDamaged({ message }: Error, region: metapb.Region): errorpb.Error {
   if (region.peers.length > 1) return serverIsBusy(`its replica is waiting for repair: ${message}`);

@@ -25,13 +25,13 @@ import { purgeLog } from './purge/purge-log.ts';
 import type { PurgeParts } from './purge/purge-parts.ts';
 import { PurgeRuns } from './purge/purge-runs.ts';
 import type { RaftStore, SplitOrder, StoreHealth } from './raft-store.ts';
-import { dataDamaged, failed, regionNotFound, serverIsBusy } from './region-error.ts';
+import { dataDamaged, failed, regionNotFound, serverIsBusy, storeStopped } from './region-error.ts';
 import { type ReplicaViewOutcome, viewAsReplica } from './replica-view.ts';
 import { type Reply, replyOnce } from './reply.ts';
 import type { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
 import { countingReceiver } from './snapshot/snapshot-traffic.ts';
 import { SoleReplicaReads } from './sole-replica-reads.ts';
-import { toStoreError } from './store-error.ts';
+import { type RaftStoreError, toStoreError } from './store-error.ts';
 import type { ConsistencyOutcome } from './store-handle.ts';
 import { StoreWiring, type StoreWiringOptions } from './store-wiring.ts';
 import { type KeysWrittenSince, keysWrittenSince } from './written-keys.ts';
@@ -123,7 +123,7 @@ export class RunningStore implements RaftStore {
   #submit(request: raft_cmdpb.RaftCmdRequest, reply: Reply, mayPostpone: boolean): void {
     if (this.health.value.status !== 'serving') {
       const regionId = request.header?.regionId;
-      reply(failed(this.#damageRefusal(regionId) ?? this.#stoppedRefusal(regionId)));
+      reply(failed(this.#failureRefusal(regionId) ?? this.#stoppedRefusal(regionId)));
       return;
     }
     if (this.#options.isDetached === true) {
@@ -144,13 +144,16 @@ export class RunningStore implements RaftStore {
     return isDismissed ? regionNotFound(regionId) : serverIsBusy(`the store is ${health.status}`);
   }
 
-  /** The answer of a store that damage has stopped. Callers of a sole replica would otherwise wait for a recovery that never comes. */
-  #damageRefusal(regionId = 0): errorpb.Error | undefined {
+  /** The answer of a store whose failure concerns its callers. After damage or a loss, those of a sole replica must not wait for a recovery. */
+  #failureRefusal(regionId = 0): errorpb.Error | undefined {
     const health = this.health.value;
-    const region = this.#wiring.raftWorker.peers.get(regionId)?.region;
-    if (health.status !== 'failed' || health.error.code !== 'corrupted' || region === undefined) return undefined;
-    // A compaction that meets the damage first makes LevelDB refuse the next write, with an error of its own.
+    if (health.status !== 'failed') return undefined;
     const { error } = health;
+    const region = this.#wiring.raftWorker.peers.get(regionId)?.region;
+    if (error.code === 'filesLost' && region?.peers.length === 1) return dataDamaged(error, region);
+    if (isToldToCallers(error)) return storeStopped(error, regionId);
+    if (error.code !== 'corrupted' || region === undefined) return undefined;
+    // A compaction that meets the damage first makes LevelDB refuse the next write, with an error of its own.
     return dataDamaged(error.cause instanceof DamageError ? error.cause : error, region);
   }
 
@@ -185,7 +188,7 @@ export class RunningStore implements RaftStore {
   leaderView(header: raft_cmdpb.RaftRequestHeader): LeaderViewOutcome {
     const peer = this.#servingPeer(header.regionId);
     if (peer === undefined) {
-      return { type: 'refused', error: this.#damageRefusal(header.regionId) ?? regionNotFound(header.regionId) };
+      return { type: 'refused', error: this.#failureRefusal(header.regionId) ?? regionNotFound(header.regionId) };
     }
     return viewAsLeader(peer, header, this.#wiring.host, this.#viewCalls.get(peer) ?? this.#newViewCalls(peer));
   }
@@ -231,7 +234,7 @@ export class RunningStore implements RaftStore {
 
   subscribe(key: Uint8Array, payload: Uint8Array): SubscribeOutcome {
     if (this.health.value.status === 'serving') return this.#wiring.machines.subscribe(key, payload);
-    return { type: 'refused', error: this.#stoppedRefusal() };
+    return { type: 'refused', error: this.#failureRefusal() ?? this.#stoppedRefusal() };
   }
 
   status(regionId?: number): readonly flotillapb.RegionStatus[] {
@@ -341,13 +344,14 @@ export class RunningStore implements RaftStore {
   /** Stops at once, and says so: after a failed write nobody knows what is on the disk, and nothing may be acknowledged. */
   #fail(what: string, cause: unknown): void {
     if (this.health.value.status === 'failed') return;
-    const error = toStoreError(what, cause);
+    // In a directory that is gone, the failure that comes first would look like damage or a bad disk.
+    const error = toStoreError(what, this.#wiring.findLoss() ?? cause);
     this.#logger.fatal('the store has to stop', { error });
     this.health.next({ status: 'failed', error });
     this.#wiring.ticks.stop();
     this.#wiring.cpuHealth.close();
     this.#reclaiming.abort();
-    void this.#abandon(`the store has failed (${error.code})`);
+    void this.#abandon(`the store has failed (${isToldToCallers(error) ? error.message : error.code})`);
     this.#options.onFatal?.(error);
   }
 
@@ -389,4 +393,9 @@ export class RunningStore implements RaftStore {
     const admin = { cmdType, transferLeader: { peer: target } };
     this.#wiring.host.command(regionId, adminCommand({ regionId, peer: meta, regionEpoch: region.regionEpoch }, admin));
   }
+}
+
+/** The messages of other failures may hold keys, which not every caller may see. */
+function isToldToCallers({ code }: RaftStoreError): boolean {
+  return code === 'filesLost' || code === 'tooManyOpenFiles';
 }

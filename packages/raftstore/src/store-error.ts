@@ -1,4 +1,4 @@
-import { CodedError } from '@flotilla/runtime';
+import { CodedError, lacksDescriptors } from '@flotilla/runtime';
 
 /** Why a store cannot be opened or has stopped. */
 export type RaftStoreErrorCode =
@@ -16,6 +16,10 @@ export type RaftStoreErrorCode =
   | 'diskFailure'
   /** No space is left on the disk. */
   | 'diskFull'
+  /** A file of its databases was deleted, moved or replaced while it ran. */
+  | 'filesLost'
+  /** The process had no free file descriptor. Nothing is lost, and the store can be opened again once there are some. */
+  | 'tooManyOpenFiles'
   /** A replica's data are not those of its leader, and the store is configured to stop then. */
   | 'inconsistent'
   /** An actor ended with an error. */
@@ -34,12 +38,14 @@ export function toStoreError(what: string, cause: unknown): RaftStoreError {
 }
 
 function classify(cause: unknown): RaftStoreErrorCode {
+  if (lacksDescriptors(cause)) return 'tooManyOpenFiles';
   for (let error: unknown = cause; Error.isError(error); error = error.cause) {
     const code = (error as { code?: unknown }).code;
     if (code === 'noSpace' || code === 'diskFull' || code === 'ENOSPC' || /no space left/i.test(error.message)) {
       return 'diskFull';
     }
     if (code === 'storeOutdated' || code === 'entriesLost') return 'storeOutdated';
+    if (code === 'filesLost') return 'filesLost';
     if (code === 'storeTombstone') return 'storeRemoved';
     if (code === 'corruptedRecord' || code === 'corrupted' || code === 'engineCorrupted') return 'corrupted';
     if (code === 'invariantViolated') return 'internalError';

@@ -128,6 +128,7 @@ export class StoreWiring {
       maxPendingBytes: config.maxPendingLogBytes,
       // Callers wait to be answered, or for what the database is reading. A lone caller that waits for the log causes neither.
       hasOtherWork: () => this.applyMailbox.length > 0 || options.kvEngine.isReading === true,
+      schedulerMarks: options.schedulerMarks,
       onPersisted: (effects) => this.raftWorker.complete(effects),
       onFailure: (cause) => options.onFailure('the raft database refused a write', cause),
     });
@@ -220,6 +221,11 @@ export class StoreWiring {
     const outcome = this.host.router.send(regionId, message);
     if (outcome === 'notFound') message.reply(failed(regionNotFound(regionId)));
     else if (outcome !== 'accepted') message.reply(failed(serverIsBusy(`the raft mailbox is ${outcome}`)));
+  }
+
+  /** As `Engine.findLoss`, for both databases. */
+  findLoss(): Error | undefined {
+    return this.#options.kvEngine.findLoss?.() ?? this.#options.raftEngine.findLoss?.();
   }
 
   /** Everything that is counted and measured, as of now. */
@@ -515,8 +521,17 @@ export class StoreWiring {
         this.#backlog.review();
         this.disk.followLog(this.metrics.logBytes);
       },
-      onStoreTick: (tick) => this.storeMailbox.sendControl({ type: 'storeTick', tick }),
+      onStoreTick: (tick) => {
+        // Not in a mailbox, whose worker may be waiting for the disk.
+        if (tick === 'diskCheck') this.#checkDirectory();
+        this.storeMailbox.sendControl({ type: 'storeTick', tick });
+      },
     });
+  }
+
+  #checkDirectory(): void {
+    const failure = this.findLoss() ?? this.#options.otherFailure?.();
+    if (failure !== undefined) this.#options.onFailure('the store cannot keep its data', failure);
   }
 
   #createHost(): PeerHost {
@@ -560,6 +575,7 @@ export class StoreWiring {
     return schedulerpb.StoreStats.create({
       capacity: room?.capacityBytes ?? 0,
       available: room?.availableBytes ?? 0,
+      address: this.#options.storeAddress,
       labels: this.#options.labels,
       diskId: room?.diskId,
       load: this.#load?.take(this.raftWorker.peers.values()),

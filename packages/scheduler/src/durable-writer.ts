@@ -1,5 +1,5 @@
 import type { WriteBatch } from '@flotilla/engine';
-import type { Logger } from '@flotilla/runtime';
+import { type Logger, lacksDescriptors } from '@flotilla/runtime';
 import { isSchedulerError, NotLeadingError, SchedulerError } from '@flotilla/scheduler-client';
 import type { StateStorage } from './state-storage.ts';
 
@@ -16,6 +16,11 @@ export class DurableWriter {
   constructor(engine: StateStorage, logger: Logger) {
     this.#engine = engine;
     this.#logger = logger;
+  }
+
+  /** Why a write has failed, if one has. */
+  get failure(): unknown {
+    return this.#failure;
   }
 
   /** Whether a write has failed. */
@@ -59,8 +64,16 @@ export class DurableWriter {
 
   #refusal(): SchedulerError {
     if (isSchedulerError(this.#failure, 'unavailable')) return this.#failure;
+    const cause = this.#failure;
+    // The scheduler's owner opens it again by itself.
+    if (lacksDescriptors(cause))
+      return new SchedulerError(
+        'unavailable',
+        'the scheduler has stopped, because its process has too many open files',
+        { cause },
+      );
     return new SchedulerError('unknown', "the scheduler's storage failed; it accepts nothing until it is restarted", {
-      cause: this.#failure,
+      cause,
     });
   }
 }

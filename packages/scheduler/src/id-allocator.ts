@@ -28,6 +28,18 @@ export class IdAllocator {
     return new IdAllocator(writer, batchSize, stored === undefined ? 1 : decodeNumber(stored, 'the id mark'));
   }
 
+  /** Every id that was given out is below this durable mark. */
+  get mark(): number {
+    return this.#mark;
+  }
+
+  /** Makes all further ids at least `mark`. To be called before the first id is asked for. */
+  async raise(mark: number): Promise<void> {
+    if (mark <= this.#mark) return;
+    await this.#save(mark);
+    this.#next = mark;
+  }
+
   /**
    * `count` consecutive ids; the first is returned.
    *
@@ -63,6 +75,10 @@ export class IdAllocator {
   async #reserve(count: number): Promise<void> {
     const mark = this.#mark + Math.max(count, this.#batchSize);
     assert(Number.isSafeInteger(mark), 'the ids are used up');
+    await this.#save(mark);
+  }
+
+  async #save(mark: number): Promise<void> {
     await this.#writer.write((batch) => batch.put(layoutKeys.nextId, encodeNumber(mark)));
     this.#mark = mark;
   }

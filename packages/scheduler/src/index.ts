@@ -59,6 +59,7 @@ export {
   type SchedulerCoreOptions,
   type SchedulerStatus,
 } from './scheduler-core.ts';
+export { decodeMarks } from './scheduler-marks.ts';
 export type { SchedulingControl } from './scheduling-control.ts';
 export {
   defaultPlacementSettings,

@@ -15,6 +15,7 @@ import {
   wantedSizeOf,
 } from '@flotilla/scheduler-client';
 import { type Observable, Subject } from 'rxjs';
+import type { StoreFinder } from './address-claims.ts';
 import type { Ancestry } from './ancestry.ts';
 import type { SchedulerDefinition } from './balance/scheduler-definition.ts';
 import { openClusterIdentity } from './cluster-identity.ts';
@@ -31,6 +32,7 @@ import type { RegionChanges } from './region-changes.ts';
 import type { RegionOrder } from './region-order.ts';
 import { RegionRegistry, type ReportOutcome } from './region-registry.ts';
 import { Roster } from './roster/roster.ts';
+import { decodeMarks, encodeMarks } from './scheduler-marks.ts';
 import { SchedulingControl } from './scheduling-control.ts';
 import { SerialRunner } from './serial-runner.ts';
 import { configuredSettings } from './settings/configured-settings.ts';
@@ -38,7 +40,7 @@ import { PlacementStore } from './settings/placement-store.ts';
 import { copyState } from './state-copy.ts';
 import type { StateReader, StateStorage } from './state-storage.ts';
 import { StoreLifecycle } from './store-lifecycle.ts';
-import { checkStore, StoreRegistry, type StoreView, updatedByHeartbeat } from './store-registry.ts';
+import { checkStore, StoreRegistry, type StoreView } from './store-registry.ts';
 import type { MemberPlaces } from './store-removal.ts';
 import { TimestampOracle } from './timestamp-oracle.ts';
 import type { RegionView } from './view/region-view.ts';
@@ -54,6 +56,10 @@ export interface SchedulerCoreOptions {
   readonly schedulers?: readonly SchedulerDefinition[];
   /** Stats that are stated rather than measured, for cases and simulations. */
   readonly stated?: StatedCluster;
+  /** The `marks` that the store in this process has kept. A database that is older goes on behind them. */
+  readonly recordedMarks?: Uint8Array | undefined;
+  /** Asks an address which store serves there. Without it, a store gets the address of another only after that one's silence. */
+  readonly findStoreAt?: StoreFinder | undefined;
   /** Where the scheduler has members. */
   readonly members?: MemberPlaces | undefined;
 }
@@ -109,7 +115,9 @@ export class SchedulerCore {
   readonly #changes = new SerialRunner();
   readonly #config: SchedulerConfig;
   readonly #runtime: Runtime;
+  readonly #findStoreAt: StoreFinder | undefined;
   readonly #orders = new Subject<schedulerpb.RegionHeartbeatResponse>();
+  #marks: { readonly reserved: object; readonly idMark: number; readonly bytes: Uint8Array } | undefined;
   #heartbeatsAccepted = 0;
   #heartbeatsRefused = 0;
 
@@ -125,6 +133,7 @@ export class SchedulerCore {
     this.#keptOrders = new KeptOrders(parts.writer);
     this.#config = config;
     this.#runtime = options.runtime;
+    this.#findStoreAt = options.findStoreAt;
     const { runtime, stated } = options;
     this.#kept = new PlacementStore(parts.writer, runtime.logger, configuredSettings(config), options.schedulers);
     this.#records = new ClusterRecords({
@@ -193,6 +202,7 @@ export class SchedulerCore {
     const ids = await IdAllocator.open(state, writer, config.idBatchSize);
     const timestamps = await TimestampOracle.open(state, writer, runtime, config.timestampWindowMs);
     const core = new SchedulerCore(options, config, { clusterId, ids, timestamps, writer });
+    if (options.recordedMarks !== undefined) await core.#catchUpWith(options.recordedMarks);
     await core.#load(state);
     if (options.looksAfterRegions !== false) {
       core.placement.coordinator.start();
@@ -203,6 +213,21 @@ export class SchedulerCore {
 
   get isBootstrapped(): boolean {
     return this.#records.isBootstrapped;
+  }
+
+  /** For the store in this process to keep; see `scheduler-marks.ts`. It is the same array until the marks change. */
+  get marks(): Uint8Array {
+    const { reserved } = this.timestamps;
+    const idMark = this.ids.mark;
+    if (this.#marks?.reserved === reserved && this.#marks.idMark === idMark) return this.#marks.bytes;
+    const times = { reservationStartMs: reserved.startMs, timestampMarkMs: reserved.mark };
+    this.#marks = { reserved, idMark, bytes: encodeMarks({ clusterId: this.clusterId, idMark, ...times }) };
+    return this.#marks.bytes;
+  }
+
+  /** Why its storage has failed, if it has. */
+  get failure(): unknown {
+    return this.#writer.failure;
   }
 
   status(): SchedulerStatus {
@@ -243,10 +268,14 @@ export class SchedulerCore {
     });
   }
 
-  putStore(store: metapb.Store): Promise<void> {
+  /** Registers a store. @throws {SchedulerError} as `StoreRegistry.put` does. */
+  async putStore(store: metapb.Store): Promise<void> {
+    // Outside the changes, which must not wait for the network.
+    const isContested = this.#stores.holdersOfAddress(store).length > 0;
+    const foundId = isContested ? await this.#findStoreAt?.(store.address) : undefined;
     return this.#changes.run(async () => {
       this.#records.require();
-      await this.#stores.put(store);
+      await this.#stores.put(store, foundId);
       await this.#roster.takeInStores();
     });
   }
@@ -290,8 +319,7 @@ export class SchedulerCore {
     // The samples of users' keys are not kept with the stats, which everybody who may monitor can list.
     this.#stores.heartbeat({ ...stats, load: undefined });
     this.placement.observeStore(stats);
-    const known = this.#stores.get(stats.storeId);
-    if (known === undefined || updatedByHeartbeat(known.store, stats) === undefined) return;
+    if (this.#stores.updatedByHeartbeat(stats) === undefined) return;
     // In turn with registrations, and durable before any store acts on it. After a failure the next heartbeat tries again.
     this.#changes.run(() => this.#stores.updateRecord(stats)).catch(() => {});
   }
@@ -489,6 +517,15 @@ export class SchedulerCore {
 
   get ancestry(): Ancestry {
     return this.#records.ancestry;
+  }
+
+  async #catchUpWith(recorded: Uint8Array): Promise<void> {
+    const { clusterId, idMark, reservationStartMs, timestampMarkMs } = decodeMarks(recorded);
+    const isOlder = this.timestamps.reserved.startMs < reservationStartMs || this.ids.mark < idMark;
+    if (clusterId !== this.clusterId || !isOlder) return;
+    this.#runtime.logger.warn("the scheduler's database is older than the store's data, and goes on behind them");
+    await this.ids.raise(idMark);
+    await this.timestamps.raise(timestampMarkMs);
   }
 
   async #load(engine: StateReader): Promise<void> {

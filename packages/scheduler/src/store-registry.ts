@@ -12,6 +12,7 @@ import {
   withLaterVersions,
   withSupportedVersions,
 } from '@flotilla/scheduler-client';
+import { AddressClaims } from './address-claims.ts';
 import type { SchedulerConfig } from './config.ts';
 import { decodeNumber, decodeStored, encodeNumber, layoutKeys, storeLineageRange, storeRange } from './data-layout.ts';
 import type { DurableWriter } from './durable-writer.ts';
@@ -67,6 +68,8 @@ export class StoreRegistry {
   readonly #config: SchedulerConfig;
   readonly #stores = new Map<number, StoreEntry>();
   readonly #lineages = new Map<number, KnownLineage>();
+  readonly #registeredAtMs = new Map<number, number>();
+  readonly #claims: AddressClaims;
   readonly #startedAtMs: number;
   readonly #downAfterMs: () => number;
   readonly #logger: Logger;
@@ -84,6 +87,7 @@ export class StoreRegistry {
     this.#config = config;
     this.#startedAtMs = clock.monotonicMs();
     this.#downAfterMs = downAfterMs;
+    this.#claims = new AddressClaims(clock, config.storeDisconnectedAfterMs);
   }
 
   async load(reader: StateReader): Promise<void> {
@@ -104,20 +108,29 @@ export class StoreRegistry {
   }
 
   /**
-   * Adds a store or updates its address. An address belongs to the store that registered it last. Calls must not overlap.
+   * Adds a store or updates its address. `foundId` is what a `StoreFinder` has said of an address that another store has. Calls must not overlap.
    *
    * @throws {SchedulerError} with code `storeTombstone`, `storeOutdated` when the store has lived on in another directory, or
-   * `invalidArgument` when it is below the cluster version.
+   * `invalidArgument` when it is below the cluster version; as `AddressClaims.judge` does.
    */
-  async put(store: metapb.Store): Promise<void> {
+  async put(store: metapb.Store, foundId?: number): Promise<void> {
     const known = this.#stores.get(store.id)?.store;
     const merged = { ...mergeStore(known, checkStore(store)), lineage: undefined };
     checkStoreVersion(
       store,
       [...this.#stores.values()].map((entry) => entry.store),
     );
+    const holders = this.holdersOfAddress(store);
+    for (const { id: storeId } of holders) {
+      const heardAtMs = Math.max(
+        this.#stores.get(storeId)?.heardAtMs ?? this.#startedAtMs,
+        this.#registeredAtMs.get(storeId) ?? this.#startedAtMs,
+      );
+      this.#claims.judge(store, { storeId, heardAtMs }, foundId);
+    }
     const lineage = this.#registerLineage(store);
-    const displaced = this.#displacedBy(store);
+    this.#registeredAtMs.set(store.id, this.#clock.monotonicMs());
+    const displaced = holders.map((holder) => this.#displace(holder, store));
     await this.#writer.write((batch) => {
       for (const changed of [merged, ...displaced]) {
         batch.put(layoutKeys.store(changed.id), metapb.Store.encode(changed));
@@ -182,8 +195,25 @@ export class StoreRegistry {
 
   /** Brings a store's record up to date with its heartbeat. Calls that change stores must not overlap. */
   async updateRecord(stats: schedulerpb.StoreStats): Promise<void> {
-    const updated = updatedByHeartbeat(this.#require(stats.storeId), stats);
+    const updated = this.updatedByHeartbeat(stats);
     if (updated !== undefined) await this.#save(updated);
+  }
+
+  /** A store's record with the versions, the labels and the lost address of its heartbeat; `undefined` if the record has them. */
+  updatedByHeartbeat(stats: schedulerpb.StoreStats): metapb.Store | undefined {
+    const store = this.#require(stats.storeId);
+    const raised = withLaterVersions(store, stats);
+    const { address = '', labels = store.labels } = stats;
+    const regainsAddress =
+      store.address === '' && address !== '' && this.holdersOfAddress({ id: store.id, address }).length === 0;
+    if (labels === store.labels && !regainsAddress) return raised;
+    return { ...(raised ?? store), labels, ...(regainsAddress && { address }) };
+  }
+
+  /** The other stores that have a store's address. */
+  holdersOfAddress({ address, id }: Pick<metapb.Store, 'address' | 'id'>): metapb.Store[] {
+    const stores = address === '' ? [] : [...this.#stores.values()].map(({ store }) => store);
+    return stores.filter((store) => store.id !== id && store.address === address && store.state !== Tombstone);
   }
 
   get(storeId: number): StoreView | undefined {
@@ -280,16 +310,9 @@ export class StoreRegistry {
     }
   }
 
-  /** The stores at whose address another one has shown up, without the address. */
-  #displacedBy({ id, address }: metapb.Store): metapb.Store[] {
-    if (address === '') return [];
-    const others = [...this.#stores.values()].filter(({ store }) => {
-      return store.id !== id && store.address === address && store.state !== metapb.StoreState.Tombstone;
-    });
-    for (const { store } of others) {
-      this.#logger.warn('a store has shown up at the address of another', { address, storeId: id, before: store.id });
-    }
-    return others.map(({ store }) => ({ ...store, address: '' }));
+  #displace(holder: metapb.Store, { address, id }: metapb.Store): metapb.Store {
+    this.#logger.warn('a store has shown up at the address of another', { address, storeId: id, before: holder.id });
+    return { ...holder, address: '' };
   }
 
   #view({ store, stats, heardAtMs, spaceSwingBytes = 0 }: StoreEntry): StoreView {
@@ -305,13 +328,6 @@ export class StoreRegistry {
     if (silentMs > this.#config.storeUnhealthyAfterMs) return 'unhealthy';
     return silentMs > this.#config.storeDisconnectedAfterMs ? 'disconnected' : 'up';
   }
-}
-
-/** A store's record with the versions and labels of its heartbeat; `undefined` if the record has them. */
-export function updatedByHeartbeat(store: metapb.Store, stats: schedulerpb.StoreStats): metapb.Store | undefined {
-  const raised = withLaterVersions(store, stats);
-  const { labels = store.labels } = stats;
-  return labels === store.labels ? raised : { ...(raised ?? store), labels };
 }
 
 /** @throws {SchedulerError} with code `invalidArgument` when the store has no id. */

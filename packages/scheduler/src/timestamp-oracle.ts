@@ -75,6 +75,7 @@ export class TimestampOracle {
   /** The physical part of the last timestamp, and how many timestamps with it were given out. */
   #last = { physical: -1, count: 0 };
   #mark: number;
+  #reserved: Pick<Reservation, 'mark' | 'startMs'>;
   /** The latest write of a reservation, while it is under way. */
   #saving: Promise<void> | undefined;
   #hasReserved = false;
@@ -107,6 +108,7 @@ export class TimestampOracle {
     this.#inheritedPhysicalMs = Math.max(0, former.mark - 1);
     this.#leads = leads;
     this.#former = former;
+    this.#reserved = former;
     // The former oracle's time had reached both. The window bounds the wait behind release 0.4, which does not record the start.
     const reachedMs = Math.max(former.startMs, clock.wallMs());
     const unusedMs = Math.max(0, Math.min(former.mark - reachedMs, windowMs));
@@ -131,6 +133,11 @@ export class TimestampOracle {
     const leads = new LeadLog(await reader.get(layoutKeys.leads), Math.max(startMs, mark - windowMs));
     const aloneSpan = decodeSpan(await reader.get(layoutKeys.aloneSpan));
     return new TimestampOracle(writer, world, windowMs, { startMs, mark, aloneSpan }, leads);
+  }
+
+  /** The latest reservation that is known to be durable. */
+  get reserved(): { readonly startMs: number; readonly mark: number } {
+    return this.#reserved;
   }
 
   /** The leads that timestamps have had over the clock, up to the last one that was given out. */
@@ -299,16 +306,19 @@ export class TimestampOracle {
   /** A lower mark holds at once, and a higher one once it is durable. Writes reach the disk in order, so only the latest counts. */
   #save(mark: number): Promise<void> {
     this.#mark = Math.min(this.#mark, mark);
+    const startMs = this.#timeMs;
     const saving = this.#writer
       .write((batch) => {
         batch.put(layoutKeys.timestampMark, encodeNumber(mark));
-        batch.put(layoutKeys.reservationStart, encodeNumber(this.#timeMs));
+        batch.put(layoutKeys.reservationStart, encodeNumber(startMs));
         if (this.#aloneSpan) batch.put(layoutKeys.aloneSpan, encodeSpan({ ...this.#aloneSpan, until: mark }));
         const leads = this.#leads.takeChanged();
         if (leads !== undefined) batch.put(layoutKeys.leads, leads);
       })
       .then(() => {
-        if (this.#saving === saving) this.#mark = mark;
+        if (this.#saving !== saving) return;
+        this.#mark = mark;
+        this.#reserved = { startMs, mark };
       })
       .finally(() => {
         if (this.#saving === saving) this.#saving = undefined;

@@ -1,6 +1,7 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import type { Runtime, SimulatedWorld } from '@flotilla/runtime';
+import type { StoreFinder } from '../src/address-claims.ts';
 import { testSchedulerConfig } from '../src/config.ts';
 import { SchedulerCore } from '../src/scheduler-core.ts';
 
@@ -47,9 +48,13 @@ export interface OpenCore {
   readonly engine: MemoryEngine;
 }
 
-export async function openCore(runtime: Runtime, disk: MemoryDisk = new MemoryDisk()): Promise<OpenCore> {
+export async function openCore(
+  runtime: Runtime,
+  disk: MemoryDisk = new MemoryDisk(),
+  findStoreAt?: StoreFinder,
+): Promise<OpenCore> {
   const engine = new MemoryEngine(disk);
-  return { core: await SchedulerCore.open({ engine, runtime, config: testSchedulerConfig }), engine };
+  return { core: await SchedulerCore.open({ engine, runtime, config: testSchedulerConfig, findStoreAt }), engine };
 }
 
 /** Lets simulated time pass until a call has ended. */

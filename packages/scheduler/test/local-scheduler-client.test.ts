@@ -8,7 +8,8 @@ describe('LocalSchedulerClient as a SchedulerClient', () => {
   for (const { name, run } of schedulerClientCompliance) {
     test(name, async () => {
       const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
-      const { core } = await openCore(runtime);
+      // No store of these tests serves at its address.
+      const { core } = await openCore(runtime, undefined, async () => 0);
       await run({
         connect: async () => new LocalSchedulerClient(core, runtime.timers),
         order: async (regionId, ...steps) => expect(await core.addOperator(regionId, ...steps)).toBe('accepted'),

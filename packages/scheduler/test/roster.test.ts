@@ -20,7 +20,8 @@ const learner = (id: number) => ({ ...voter(id), role: metapb.PeerRole.Learner }
 async function clusterOf(ids: readonly number[], storeOf = member) {
   const [disk, world] = [new MemoryDisk(), new SimulatedWorld(1)];
   const runtime = world.createRuntime('scheduler');
-  const { core, engine } = await openCore(runtime, disk);
+  // A node that registers at the address of another store is the only process there, and serves no store yet.
+  const { core, engine } = await openCore(runtime, disk, async () => 0);
   await core.bootstrap(storeOf(1), region());
   await core.control.changeSettings({ maxReplicas: Math.min(3, ids.length) });
   let confVer = 1;

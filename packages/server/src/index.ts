@@ -66,6 +66,7 @@ export { histogramValuesOf } from './metrics/store-histogram.ts';
 export { type MeasuredStore, registerStoreMetrics } from './metrics/store-metrics.ts';
 export { registerTransactionMetrics } from './metrics/transaction-metrics.ts';
 export type { PortNeighbour } from './port-neighbour.ts';
+export { describeHolderOf } from './scheduler/ask-node.ts';
 export { GrpcMemberNetwork } from './scheduler/member-network.ts';
 export {
   discardMember,

@@ -66,7 +66,7 @@ export class FakeStore implements RaftStoreHandle {
     await this.gate;
     if (this.refuseWith !== undefined) return refused(this.refuseWith);
     if (request.header?.regionId !== this.region.id) {
-      return refused({ regionNotFound: { regionId: request.header?.regionId ?? 0 } });
+      return refused({ regionNotFound: { regionId: request.header?.regionId ?? 0, reason: undefined } });
     }
     let snapshot: RegionSnapshot | undefined;
     const responses: raft_cmdpb.Response[] = [];
@@ -87,7 +87,10 @@ export class FakeStore implements RaftStoreHandle {
   }
 
   subscribe(): SubscribeOutcome {
-    return { type: 'refused', error: errorpb.Error.create({ regionNotFound: { regionId: this.region.id } }) };
+    return {
+      type: 'refused',
+      error: errorpb.Error.create({ regionNotFound: { regionId: this.region.id, reason: undefined } }),
+    };
   }
 
   #holds(key: Uint8Array): boolean {

@@ -38,7 +38,14 @@ let server: GrpcServer;
 let clients: { close(): unknown }[];
 
 async function serve(listen: string): Promise<void> {
-  core = await SchedulerCore.open({ engine: new MemoryEngine(disk), runtime, config: testSchedulerConfig });
+  // No store of these tests serves at its address.
+  const findStoreAt = async () => 0;
+  core = await SchedulerCore.open({
+    engine: new MemoryEngine(disk),
+    runtime,
+    config: testSchedulerConfig,
+    findStoreAt,
+  });
   const nowMs = () => runtime.clock.monotonicMs();
   const context = { logger: silentLogger, maxRequestBytes: 65_536, nowMs, observe: () => {} };
   const service = createSchedulerService({

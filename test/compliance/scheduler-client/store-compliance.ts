@@ -10,7 +10,7 @@ export const storeCompliance: readonly ComplianceCase[] = [
   { name: 'refuses the second of two processes that go on from one state', run: refusesClones },
   { name: 'believes a store that is ahead of a scheduler from a backup', run: believesTheAhead },
   { name: 'takes a store of a version without lineage, and back again', run: takesOldVersions },
-  { name: 'gives an address to whoever showed up there last', run: movesAddresses },
+  { name: 'passes on the address of a store that does not serve there', run: movesAddresses },
 ];
 
 /** Lineage numbers stand for moments; the first is 1 ms after the beginning of time. */

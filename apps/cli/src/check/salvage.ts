@@ -17,8 +17,6 @@ export interface Salvage {
   readonly regions: readonly metapb.Region[];
   readonly replayed: readonly ReplayedRegion[];
   readonly doubts: readonly Doubt[];
-  /** The physical part of the latest commit that the raft log still has; 0 if it has none. */
-  readonly loggedCommitMs: number;
 }
 
 /** Applies what the raft log has to the copy of the kv database, and tells which keys are doubtful even so. */
@@ -40,10 +38,9 @@ export async function salvage(
       shapes: [region],
       isMerging: false,
     }));
-    return { regions: replicas.map(({ region }) => region), replayed, doubts, loggedCommitMs: 0 };
+    return { regions: replicas.map(({ region }) => region), replayed, doubts };
   }
   if (!doRecordsFit) doubts.push({ keys: 'any', reason: 'the records of the regions do not fit the raft log' });
-  let latest = 0n;
   const replayed = await withProgress(context, 'applying the raft log', async () =>
     replayLogs({
       kvEngine: await copy.open('kv'),
@@ -53,10 +50,6 @@ export async function salvage(
       runtime: context.runtime,
       upTo,
       areStatesDoubtful: areRecordsDoubtful,
-      onPut: ({ cf, key, value }) => {
-        const version = cf === 'write' || cf === 'history' ? versionIn(cf, key, value) : undefined;
-        if (version !== undefined && version > latest) latest = version;
-      },
       signal: context.interrupt,
     }),
   );
@@ -68,7 +61,7 @@ export async function salvage(
   }
   const regions = replayed.map(({ region }) => region);
   for (const gap of gapsBetween(regions)) doubtAbout(gap, 'this store has no record of a replica with these keys');
-  return { regions, replayed, doubts, loggedCommitMs: physicalPartOf(latest) };
+  return { regions, replayed, doubts };
 }
 
 /**

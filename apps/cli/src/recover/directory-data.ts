@@ -1,10 +1,10 @@
 // Commands read a stopped node through the real store, which alone knows what open locks and expiries mean. A private copy of the node
 // becomes a cluster of one for that.
 import { createRawClient } from '@flotilla/client';
-import { embeddedMarkerFields, nodeFormats, writeDirectoryMarker } from '@flotilla/engine';
+import { embeddedMarkerFields, nodeFormats, schedulerMarksKey, writeDirectoryMarker } from '@flotilla/engine';
 import { collectionPrefix, entriesPrefix, indexRowsPrefix, type KeyRange, overlap, prefixEnd } from '@flotilla/region';
 import { silentLogger } from '@flotilla/runtime';
-import { timestampAfterLoss } from '@flotilla/scheduler';
+import { decodeMarks, timestampAfterLoss } from '@flotilla/scheduler';
 import { clusterKeyOf, createTransactionClient } from '@flotilla/transaction';
 import { identifyDirectory } from '../check/data-directory.ts';
 import { markedDatabases } from '../check/replace-directory.ts';
@@ -49,19 +49,20 @@ function rangesOf(read: ReadKeys): readonly KeyRange[] {
 
 /** Resolves with the path of a directory that has all data. Its timestamps have leapt, so that no lock of a former transaction is waited for. */
 async function makeClusterOfCopy(context: CommandContext, remains: Remains): Promise<string> {
-  const { gather, loggedCommitMs, scheduler, stores } = remains;
+  const { gather, scheduler, stores } = remains;
   const { interrupt: signal, runtime } = context;
   const [first] = stores;
   const { copy } = first;
   await gather();
   const nowMs = runtime.clock.wallMs();
   // The scheduler of `open()` has given out every timestamp in its directory, so its mark spares the search for the latest commit.
-  // The raft log ends with the latest commits, and so shows a mark that is stale, as in a copy that was made while the directory was in use.
-  const markMs = stores.length === 1 && first.directory.kind === 'embedded' ? scheduler?.timestampMarkMs : undefined;
+  // The scheduler's own database may be older than the data. The mark that the raft log has kept never is.
+  const isAlone = stores.length === 1 && first.directory.kind === 'embedded' && first.hasLog;
+  const marks = isAlone ? (await copy.open('log')).getSync(schedulerMarksKey) : undefined;
   const lastMs =
-    markMs === undefined || markMs < loggedCommitMs
+    marks === undefined
       ? await timeAfterCommits(context, first, scheduler)
-      : Math.max(markMs, Math.floor(nowMs));
+      : Math.max(decodeMarks(marks).timestampMarkMs, scheduler?.timestampMarkMs ?? 0, Math.floor(nowMs));
   await copy.discard('log');
   await copy.discard('scheduler');
   await beginSuccessor({

@@ -17,8 +17,6 @@ export interface Remains {
   readonly stores: readonly [Examination, ...Examination[]];
   /** The scheduler's database that has come furthest. */
   readonly scheduler: SchedulerDataSummary | undefined;
-  /** As `Salvage.loggedCommitMs`, for all stores. */
-  readonly loggedCommitMs: number;
   readonly ranges: readonly GatheredRange[];
   /** Brings the data of all ranges together in the first store's copy. */
   gather(): Promise<void>;
@@ -67,11 +65,9 @@ async function remainsOf(context: CommandContext, examinations: readonly Examina
   const stores = [first, ...others] as const;
   const clusterId = checkOneCluster(stores, examinations);
   const survivors: Survivor[] = [];
-  let latestMs = 0;
   for (const examination of stores) {
     const { copy, hasLog, ident, replicas } = examination;
-    const { loggedCommitMs, replayed } = await salvage(context, examination, 'end');
-    latestMs = Math.max(latestMs, loggedCommitMs);
+    const { replayed } = await salvage(context, examination, 'end');
     survivors.push({
       storeId: ident?.storeId ?? 0,
       kvEngine: await copy.open('kv'),
@@ -90,7 +86,6 @@ async function remainsOf(context: CommandContext, examinations: readonly Examina
     clusterId,
     stores,
     scheduler: schedulers.sort((left, right) => (right.timestampMarkMs ?? 0) - (left.timestampMarkMs ?? 0))[0],
-    loggedCommitMs: latestMs,
     ranges,
     gather: () =>
       withProgress(context, 'bringing the data together', (onProgress) =>

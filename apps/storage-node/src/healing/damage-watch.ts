@@ -3,7 +3,7 @@ import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import type { SchedulerMember } from '@flotilla/scheduler';
 import type { NodeError } from '../node-error.ts';
 import { toPartError } from './damage-of-error.ts';
-import { FoundDamage } from './found-damage.ts';
+import { FoundDamage, stopsNode } from './found-damage.ts';
 import type { HealingState } from './healing-state.ts';
 
 /** Why a run of a node has to end: a failure, which may be a `FoundDamage`, or a database that must be opened again. */
@@ -16,6 +16,7 @@ export class DamageWatch {
   readonly #healing: HealingState;
   readonly #subscriptions: (() => void)[] = [];
   #resolve: (end: RunEnd) => void = () => {};
+  #hasStore = false;
   #reopening: TimerHandle | undefined;
 
   constructor(healing: HealingState, runtime: Runtime) {
@@ -33,6 +34,7 @@ export class DamageWatch {
 
   /** Damaged replicas are rebuilt only after the database has been opened again, since LevelDB may have the damage in its cache. */
   watchStore({ integrity }: Engine): void {
+    this.#hasStore = true;
     if (integrity === undefined) return;
     const hear = (damage: Damage | undefined): void => {
       if (!integrity.needsReopening || this.#reopening !== undefined) return;
@@ -47,14 +49,13 @@ export class DamageWatch {
     hear(integrity.damage.at(-1));
   }
 
-  /** Any damage in a member's database ends the member. */
+  /** Any damage in a member's database ends the run. Other failures that do so go through the store, which tells its callers, once there is one. */
   watchMember(member: SchedulerMember, { integrity, path }: Engine): void {
     const hear = (cause: unknown): void => {
       const error = toPartError('member', 'the scheduler inside this node has stopped', cause);
-      if (error instanceof FoundDamage) this.end(error);
+      if (error instanceof FoundDamage || (stopsNode(cause) && !this.#hasStore)) this.end(error);
     };
-    const failures = member.cores.subscribe({ error: hear });
-    this.#subscriptions.push(() => failures.unsubscribe());
+    void member.failed.then(hear);
     if (integrity === undefined) return;
     this.#subscriptions.push(integrity.onDamage((damage) => hear(new DamageError([damage], path))));
     if (integrity.damage.length > 0) hear(new DamageError(integrity.damage, path));

@@ -1,4 +1,4 @@
-import { hasCode } from '@flotilla/runtime';
+import { hasCode, lacksDescriptors } from '@flotilla/runtime';
 import { NodeError, toNodeError } from '../node-error.ts';
 
 /** The two parts of a node's data that are renewed apart from each other: its store, and its member of the scheduler. */
@@ -43,6 +43,16 @@ export function manualRefusalOf(
     `${message}. If other nodes have all the data, move the directory away and start with an empty one and --join${removal}`,
     { cause: damage },
   );
+}
+
+/** Whether an error says that files were deleted, moved or replaced under a running node. A new start might found an empty cluster in their place. */
+export function hasLostFiles(error: unknown): boolean {
+  return causesOf(error).some((cause) => hasCode(cause, 'filesLost'));
+}
+
+/** Whether a failure of the scheduler's member ends the node's run although nothing is damaged. */
+export function stopsNode(failure: unknown): boolean {
+  return hasLostFiles(failure) || lacksDescriptors(failure);
 }
 
 /** An error and its causes, from the outermost on. */

@@ -2,7 +2,7 @@ import { createServer, type Server } from 'node:net';
 import type { LocalSender, LocalStream } from '@flotilla/client';
 import { flotillapb } from '@flotilla/protocol';
 import { type CloseOptions, Closing, nextTurn, type Runtime } from '@flotilla/runtime';
-import { type LocalDatabase, openLocalDatabase } from '../local-database.ts';
+import { openSupervisedDatabase, type SupervisedDatabase } from '../database-supervisor.ts';
 import { serveFrames } from './framed-protocol.ts';
 import { type Greeting, type Identity, type SchedulerCall, schedulerCalls } from './question.ts';
 import { type Holder, ServedClient } from './served-client.ts';
@@ -18,7 +18,7 @@ const reconnectionMs = 3_000;
 /** Reaches a shared directory in the process that holds it, and serves the other processes. */
 export class ServerTransport implements Holder {
   readonly identity: Identity;
-  readonly #local: LocalDatabase;
+  readonly #local: SupervisedDatabase;
   readonly #runtime: Runtime;
   readonly #onRelief: (() => void) | undefined;
   readonly #clients = new Set<ServedClient>();
@@ -27,7 +27,7 @@ export class ServerTransport implements Holder {
   #removeSocket: (() => Promise<void>) | undefined;
   #listensSinceMs = Number.POSITIVE_INFINITY;
 
-  private constructor(local: LocalDatabase, runtime: Runtime, onRelief: (() => void) | undefined) {
+  private constructor(local: SupervisedDatabase, runtime: Runtime, onRelief: (() => void) | undefined) {
     const { localStore, schedulerClient } = local;
     const { clusterId } = schedulerClient;
     this.identity = { clusterId, storeId: localStore.storeId, isStandIn: onRelief !== undefined };
@@ -50,14 +50,14 @@ export class ServerTransport implements Holder {
     directory: string,
     runtime: Runtime,
     onRelief?: () => void,
-    prepare?: (local: LocalDatabase) => Promise<void>,
+    prepare?: (local: SupervisedDatabase) => Promise<void>,
     versionLifetimeMs?: number,
     isTakeover = false,
   ): Promise<ServerTransport> {
     const clientName = runtime.describeClient?.().name;
     let hasOnlyUpgradedPeers = (): boolean => false;
     const mayMark = (): boolean => onRelief === undefined && (!isTakeover || hasOnlyUpgradedPeers());
-    const local = await openLocalDatabase(directory, versionLifetimeMs, { catchesUp: true, clientName, mayMark });
+    const local = await openSupervisedDatabase(directory, versionLifetimeMs, { catchesUp: true, clientName, mayMark });
     await prepare?.(local);
     await local.beginServing();
     const transport = new ServerTransport(local, runtime, onRelief);

@@ -20,9 +20,9 @@ import {
   untilAborted,
 } from '@flotilla/runtime';
 import { currentVersion } from '@flotilla/scheduler-client';
+import type { SupervisedDatabase } from '../database-supervisor.ts';
 import { ownerOtherThanRoot } from '../directory-owner.ts';
 import type { LocalArchiveOptions } from '../local-archive.ts';
-import type { LocalDatabase } from '../local-database.ts';
 import { ClientTransport } from './client-transport.ts';
 import { type DirectoryTransport, TransportLostError } from './directory-transport.ts';
 import type { SchedulerCall } from './question.ts';
@@ -276,7 +276,7 @@ export class SharedDirectory implements LocalStore {
   }
 
   /** A takeover neither waits for the archive's target nor fails for its sake, since the other processes wait for the takeover. */
-  readonly #startArchive = async (local: LocalDatabase): Promise<void> => {
+  readonly #startArchive = async (local: SupervisedDatabase): Promise<void> => {
     if (this.#archive === undefined) return;
     const isOpening = this.storeId === 0;
     await local.startArchive(isOpening ? this.#archive : { ...this.#archive, acquiring: undefined }, isOpening);

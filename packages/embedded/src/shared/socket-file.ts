@@ -7,6 +7,7 @@ import { chmod, mkdir, mkdtemp, open, realpath, rm, symlink } from 'node:fs/prom
 import { connect, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { HeldFile } from '@flotilla/engine';
 import { hasCode, renameFile } from '@flotilla/runtime';
 
 const socketName = 'shared2.sock';
@@ -29,7 +30,9 @@ export async function listenIn(directory: string, server: Server): Promise<() =>
   await chmod(join(folder, 's'), 0o600);
   await renameFile(join(folder, 's'), join(directory, socketName));
   await rm(folder, { recursive: true });
-  return () => rm(join(directory, socketName), { force: true });
+  // In a directory that was replaced meanwhile, the name may belong to another holder's socket.
+  const socket = new HeldFile(join(directory, socketName));
+  return async () => (socket.findLoss() === undefined ? rm(join(directory, socketName), { force: true }) : undefined);
 }
 
 /** Connects to the socket of a directory; `undefined` if nobody takes connections there now. @throws `EACCES` for that of another user. */

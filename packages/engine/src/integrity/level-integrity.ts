@@ -9,6 +9,7 @@ import type { DatabasePaths } from './database-paths.ts';
 import { FoundDamage } from './found-damage.ts';
 import type { Inspection } from './inspection.ts';
 import type { Integrity, IntegrityStats, ScrubOptions } from './integrity.ts';
+import type { NeededFiles } from './needed-files.ts';
 import type { Pace } from './table-reads.ts';
 import { TableWatch } from './table-watch.ts';
 import { damagedValue } from './value-checksums.ts';
@@ -27,6 +28,7 @@ export class LevelIntegrity implements Integrity, ReadGuard {
   readonly #paths: DatabasePaths;
   readonly #found: FoundDamage;
   readonly #tables: TableWatch;
+  readonly #needed: NeededFiles;
   readonly #closing = new AbortController();
   readonly #underWay = new Set<Promise<unknown>>();
   readonly #stats = { scrubbedBytes: 0, scrubPasses: 0 };
@@ -35,7 +37,13 @@ export class LevelIntegrity implements Integrity, ReadGuard {
   #owedMs = 0;
   #firstPass: Promise<void> | undefined;
 
-  constructor(paths: DatabasePaths, manifestPath: string, { damage, replaced, unverified }: Inspection) {
+  constructor(
+    paths: DatabasePaths,
+    manifestPath: string,
+    { damage, replaced, unverified }: Inspection,
+    needed: NeededFiles,
+  ) {
+    this.#needed = needed;
     this.#paths = paths;
     this.#found = new FoundDamage(paths, damage);
     this.#tables = new TableWatch({ paths, manifestPath, found: this.#found, replaced, unverified });
@@ -92,6 +100,7 @@ export class LevelIntegrity implements Integrity, ReadGuard {
     });
     if (options.bytesPerSecond === 0) return;
     this.#repeat(options, restMs, async () => {
+      if (this.findLoss() !== undefined) return;
       await this.#firstPass;
       await this.#verifyRest();
       await this.#tables.verifyAll((bytes) => this.#pause(bytes, options.bytesPerSecond));
@@ -117,6 +126,13 @@ export class LevelIntegrity implements Integrity, ReadGuard {
       this.#found.inFile([damagedValue(this.#paths.directory, key)]).catch(() => {});
     }
     return new DamageError(this.#found.list.within(ranges), this.#paths.directory);
+  }
+
+  /** As `Engine.findLoss`. A loss ends all verifying, which would take another database in this directory for damage, and record that there. */
+  findLoss(): EngineError | undefined {
+    const loss = this.#needed.findLoss();
+    if (loss !== undefined) this.#closing.abort(loss);
+    return loss;
   }
 
   /** To be called when LevelDB is closed. */

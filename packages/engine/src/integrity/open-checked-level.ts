@@ -13,8 +13,8 @@ import { CheckedLevel, valuesOnlyGuard } from './checked-level.ts';
 import { DamageError } from './damage.ts';
 import { DatabasePaths } from './database-paths.ts';
 import { inspect } from './inspection.ts';
-import type { Integrity } from './integrity.ts';
 import { LevelIntegrity } from './level-integrity.ts';
+import { NeededFiles } from './needed-files.ts';
 import { manifestPathOf } from './structure-check.ts';
 import { SyncedLogWriter } from './synced-log.ts';
 
@@ -30,7 +30,7 @@ export interface CheckedLevelOptions {
 export interface CheckedDatabase {
   readonly level: Level;
   readonly files: LevelFiles;
-  readonly integrity: Integrity;
+  readonly integrity: LevelIntegrity;
   readonly flow: DebtMeter;
   readonly levels: ManifestLevels;
   /** To be called when `level` is closed. */
@@ -63,7 +63,7 @@ export async function openCheckedLevel(path: string, options: CheckedLevelOption
     const lister = new DirectoryLister(path);
     spare = lister;
     const levels = new ManifestLevels(manifestPath);
-    const integrity = new LevelIntegrity(paths, manifestPath, inspection);
+    const integrity = new LevelIntegrity(paths, manifestPath, inspection, new NeededFiles(paths, manifestPath, levels));
     if (!options.awaitsScrub) integrity.beginFirstPass();
     const files = levelFilesIn(path, process.platform, () => lister.list());
     // On macOS each sync empties the disk's whole cache, and Windows keeps the name of a removed file while the file is open.

@@ -117,6 +117,14 @@ export class LogEngine extends TreeReader<Place> implements Engine {
     return bytes;
   }
 
+  findLoss(): EngineError | undefined {
+    for (const { name } of this.#isClosed ? [] : this.#segments) {
+      const loss = this.#files.findLoss?.(name);
+      if (loss !== undefined) return loss;
+    }
+    return undefined;
+  }
+
   /** Leaves the preparation and the removal of segment files to `worker`; with `undefined` the log does both itself again. */
   useSegmentWorker(worker: SegmentWorker | undefined): void {
     this.#tail.spares.worker = worker;

@@ -21,6 +21,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type Clock, makeDirectoryDurably, syncDirectory } from '@flotilla/runtime';
 import { EngineError } from '../engine-error.ts';
+import { HeldFile } from '../held-file.ts';
 import { toEngineError } from '../level-failure.ts';
 import { witnessName } from './log-witness.ts';
 import type { LogDisk, SegmentFile, SegmentFiles } from './segment-files.ts';
@@ -134,6 +135,7 @@ class NodeSegmentFiles implements SegmentFiles {
   readonly #clock: Clock;
   readonly #release: () => void;
   readonly #descriptors = new Map<string, Descriptors>();
+  readonly #held = new Map<string, HeldFile>();
   readonly #latency = new WriteLatency();
   #closingRemoved: Promise<unknown> = Promise.resolve();
   #isDirectoryDurable = false;
@@ -162,6 +164,8 @@ class NodeSegmentFiles implements SegmentFiles {
     const descriptors = this.#descriptors.get(from);
     this.#descriptors.delete(from);
     if (descriptors !== undefined) this.#descriptors.set(to, descriptors);
+    // Some file systems derive a file's number from its name.
+    if (this.#held.delete(from)) this.#held.set(to, new HeldFile(join(this.#path, to)));
   }
 
   remove(name: string): void {
@@ -175,6 +179,7 @@ class NodeSegmentFiles implements SegmentFiles {
   }
 
   release(name: string): void {
+    this.#held.delete(name);
     const descriptors = this.#descriptors.get(name);
     this.#descriptors.delete(name);
     for (const descriptor of descriptors ?? []) closeSync(descriptor);
@@ -186,6 +191,10 @@ class NodeSegmentFiles implements SegmentFiles {
     await syncDirectory(this.#path);
     if (!this.#isDirectoryDurable) await makeDirectoryDurably(this.#path);
     this.#isDirectoryDurable = true;
+  }
+
+  findLoss(name: string): EngineError | undefined {
+    return this.#held.get(name)?.findLoss();
   }
 
   newSalt(): number {
@@ -219,6 +228,7 @@ class NodeSegmentFiles implements SegmentFiles {
   }
 
   #closeRemoved(name: string): void {
+    this.#held.delete(name);
     const descriptors = this.#descriptors.get(name);
     this.#descriptors.delete(name);
     // Closing frees the file's blocks and cached pages, which takes tens of milliseconds. The file is removed, so a failure loses nothing.
@@ -231,6 +241,7 @@ class NodeSegmentFiles implements SegmentFiles {
     const path = join(this.#path, name);
     const forRecords = openSync(path, flags | syncFlag, 0o644);
     try {
+      this.#held.set(name, new HeldFile(path));
       const descriptors: Descriptors = [forRecords, openSync(path, constants.O_RDWR)];
       this.#descriptors.set(name, descriptors);
       return new NodeSegmentFile(descriptors, this.#latency, this.#clock);

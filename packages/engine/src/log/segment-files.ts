@@ -1,3 +1,5 @@
+import type { EngineError } from '../engine-error.ts';
+
 /**
  * A file of a log. Reads are small and come from what was written lately; a write is durable when it is done, and never
  * changes the file's neighbours in the same sector.
@@ -27,6 +29,8 @@ export interface SegmentFiles {
   /** Closes a file, so that the thread which removes it does the slow freeing of its blocks. */
   release?(name: string): void;
   syncNames(): Promise<void>;
+  /** As `Engine.findLoss`, for one open file. */
+  findLoss?(name: string): EngineError | undefined;
   /** A number that no one outside can foresee. */
   newSalt(): number;
   /** The contents of the witness (`log-witness.ts`); `undefined` when they cannot be read. */

@@ -26,8 +26,6 @@ export interface ReplayOptions {
   readonly upTo: 'durable' | 'committed' | 'end';
   /** Whether the apply states may be older than the data. Calls of state machines are left out then, since they would count twice. */
   readonly areStatesDoubtful: boolean;
-  /** Hears of each put in the commands that are replayed. */
-  readonly onPut?: ((put: raft_cmdpb.PutRequest) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -104,7 +102,7 @@ class RegionReplay {
   async run(): Promise<string | undefined> {
     const { applyState, isApplying } = this.#replica;
     if (isApplying) return 'a snapshot of it was being installed';
-    const { onPut, raftEngine, signal, upTo } = this.#options;
+    const { raftEngine, signal, upTo } = this.#options;
     const { id } = this.region;
     const logStore = new RaftLogStore(raftEngine);
     const { hardState, lastIndex = 0 } = logStore.stateSync(id) ?? {};
@@ -125,7 +123,6 @@ class RegionReplay {
       if (request !== undefined && epochOfRequest(request).version > epochOf(this.region).version) {
         doubt ??= 'its record is older than its log';
       }
-      for (const { put } of request?.requests ?? []) if (put !== undefined) onPut?.(put);
       if (isDurable) this.#repeat(request);
       else doubt = (await this.#apply(entry, request)) ?? doubt;
       if (this.region !== this.shapes.at(-1))

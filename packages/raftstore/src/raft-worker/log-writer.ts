@@ -1,4 +1,4 @@
-import type { Engine, WriteBatch } from '@flotilla/engine';
+import { type Engine, schedulerMarksKey, type WriteBatch } from '@flotilla/engine';
 import type { Clock } from '@flotilla/runtime';
 import type { StoreMetrics } from '../metrics.ts';
 import type { SlowWriteWatch } from '../slow-write-watch.ts';
@@ -20,6 +20,11 @@ export interface LogWriterOptions {
   readonly maxPendingBytes: number;
   /** Whether the store has work for its thread that does not wait for the log. */
   readonly hasOtherWork: () => boolean;
+  /**
+   * Marks above every timestamp and id so far; the same array while they are the same. They go into the batch of the entries that may
+   * have such timestamps, so they cost no sync, and no copy of the log has the entries without them.
+   */
+  readonly schedulerMarks?: (() => Uint8Array | undefined) | undefined;
   /** Called with the parts that are durable, in the order they were added. */
   readonly onPersisted: (effects: readonly LogEffect[]) => void;
   readonly onFailure: (cause: unknown) => void;
@@ -50,6 +55,7 @@ export class LogWriter {
   #gatheringSinceMs = 0;
   #isWriting = false;
   #hasFailed = false;
+  #writtenMarks: Uint8Array | undefined;
   #idle: (() => void)[] = [];
 
   constructor(options: LogWriterOptions) {
@@ -114,6 +120,7 @@ export class LogWriter {
     this.#batch = engine.batch();
     this.#effects = [];
     this.#mustSync = false;
+    if (batch.count > 0) this.#addMarks(batch);
     slowWrites.begin();
     if (sync) metrics.append.record(clock.monotonicMs() - this.#gatheringSinceMs);
     try {
@@ -130,6 +137,13 @@ export class LogWriter {
     onPersisted(effects);
     this.#settle();
     this.flush();
+  }
+
+  #addMarks(batch: WriteBatch): void {
+    const marks = this.#options.schedulerMarks?.();
+    if (marks === undefined || marks === this.#writtenMarks) return;
+    batch.put(schedulerMarksKey, marks);
+    this.#writtenMarks = marks;
   }
 
   /** Whether the thread has better to do than to wait for the next write. A change of threads would only delay a lone caller. */

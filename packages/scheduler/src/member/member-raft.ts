@@ -60,6 +60,7 @@ interface Proposal {
 
 /** After each so many ticks without a leader, election timeouts are longer: the machines may be too busy to vote in time. */
 const patienceTicks = 4 * memberTiming.electionTicks;
+const lookAtFilesEveryTicks = 1_000 / memberTiming.tickIntervalMs;
 const mostPatience = 4;
 
 /** The time in which a transfer is given up, and as much again in which the leader serves as well as it can. */
@@ -93,6 +94,7 @@ export class MemberRaft {
   #isStopped = false;
   /** Whether a sole voter is still to take the lead without waiting, once it knows that it is one. */
   #isEager = true;
+  #ticksSinceLookAtFiles = 0;
   #ticksWithoutLeader = 0;
   #ticksUntilHandOver = 0;
   /** How much longer the election that this member has last heard of is expected to end soon. */
@@ -254,6 +256,7 @@ export class MemberRaft {
   /** Leaves ticks out while nobody can be elected. Nobody who leads relies on a member that votes sooner. */
   #tick(): void {
     this.#watchDisk();
+    this.#watchFiles();
     if (this.#lateTicks.note(this.#options.runtime.clock.monotonicMs())) this.#step((node) => node.ping());
     this.#electionTicksLeft = Math.max(0, this.#electionTicksLeft - 1);
     this.#ticksWithoutLeader = this.#node.hasLeader ? 0 : this.#ticksWithoutLeader + 1;
@@ -264,6 +267,13 @@ export class MemberRaft {
       // Ids and timestamps are given out under the lease alone.
       if (!this.#isSoleVoter) node.regainLease();
     });
+  }
+
+  /** A member whose files are gone must neither vote nor acknowledge. */
+  #watchFiles(): void {
+    this.#ticksSinceLookAtFiles = (this.#ticksSinceLookAtFiles + 1) % lookAtFilesEveryTicks;
+    const loss = this.#ticksSinceLookAtFiles === 0 ? this.#options.engine.findLoss?.() : undefined;
+    if (loss !== undefined) this.#fail(loss);
   }
 
   /** A leader on a sick disk or a starved node offers leadership to the others in turn, and any other such member campaigns last. */

@@ -88,17 +88,13 @@ export class MembershipChanges {
   addMember(name: string, address: string, ifNeeded: boolean): Promise<Invitation | undefined> {
     const add = async (): Promise<Invitation | undefined> => {
       const { core, term } = this.#parts.requireLead();
-      const { progress } = this.#raft.status();
       const former = this.#parts.members().find((member) => memberAddress(member) === address);
       if (former !== undefined) {
         // A caller on a busy machine gives up and asks again. A new member for each repetition would never let an answer be in time.
         if (former.name === name && this.#unheardIds.has(former.memberId)) {
           return { clusterId: core.clusterId, memberId: former.memberId, members: this.#parts.members() };
         }
-        const known = progress.find(({ id }) => id === former.memberId);
-        if (former.memberId === this.#parts.memberId || (known !== undefined && known.match > 0 && isAlive(known))) {
-          throw new SchedulerError('impossible', `member ${former.memberId} of the scheduler is alive at ${address}`);
-        }
+        this.#refuseAlive(former.memberId, address);
       } else if (ifNeeded && this.#planning?.planner.welcomes(address) !== true) {
         return undefined;
       }
@@ -122,12 +118,15 @@ export class MembershipChanges {
   /**
    * Takes in that a member is reached elsewhere now, or is called otherwise.
    *
-   * @throws {SchedulerError} with code `impossible` when there is no such member, `unavailable` when this one does not lead.
+   * @throws {SchedulerError} with code `impossible` when there is no such member or another is alive at the address, `unavailable` when this one does not lead.
    */
   moveMember(memberId: number, name: string, address: string): Promise<void> {
     return this.#changes.run(async () => {
       const { term } = this.#parts.requireLead();
       this.#requireMember(memberId);
+      for (const other of this.#parts.members()) {
+        if (other.memberId !== memberId && memberAddress(other) === address) this.#refuseAlive(other.memberId, address);
+      }
       const context = encodeMember(memberRecord(memberId, name, address));
       await this.#change([{ kind: 'update', nodeId: memberId }], term, context);
     });
@@ -191,6 +190,14 @@ export class MembershipChanges {
   #change(steps: readonly ConfChangeStep[], term: number, context: Uint8Array = new Uint8Array(0)): Promise<void> {
     const change: ConfChange = { transition: 'auto', steps, context };
     return this.#raft.changeMembers(change, term);
+  }
+
+  /** A member keeps its address for as long as it answers. */
+  #refuseAlive(memberId: number, address: string): void {
+    const known = this.#raft.status().progress.find(({ id }) => id === memberId);
+    if (memberId === this.#parts.memberId || (known !== undefined && known.match > 0 && isAlive(known))) {
+      throw new SchedulerError('impossible', `member ${memberId} of the scheduler is alive at ${address}`);
+    }
   }
 
   #requireMember(memberId: number): void {

@@ -40,6 +40,8 @@ export interface NodeSurveyOptions {
   readonly join: readonly string[];
   readonly runtime: Runtime;
   readonly ownState: () => OwnState;
+  /** The store that the process serves, or 0. */
+  readonly servedStoreId?: (() => number) | undefined;
   /** Sends a card to an address. Never rejects, and does not wait long. */
   readonly ask: (address: string, own: flotillapb.NodeCard) => Promise<SurveyAnswer>;
   /** Takes the place of `ask` for questions that are repeated, and waits for a busy process: each repetition would make that process busier. */
@@ -220,6 +222,7 @@ export class NodeSurvey {
       address,
       clusterId,
       memberId,
+      storeId: this.#options.servedStoreId?.() ?? 0,
       isEmpty,
       isFounder: this.#isFounder,
       wallMs: Math.floor(runtime.clock.wallMs()),

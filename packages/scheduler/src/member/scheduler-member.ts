@@ -67,6 +67,7 @@ export class SchedulerMember {
   readonly #members: MemberTable;
   readonly #memberId: number;
   readonly #cores = new BehaviorSubject<SchedulerCore | undefined>(undefined);
+  readonly #failed = Promise.withResolvers<unknown>();
   /** The last value that `#read` got for each record. */
   readonly #lastRead = new Map<string, Uint8Array | undefined>();
   /** The current value of `#cores`. It is kept apart because the subject's `value` throws once the subject has emitted an error. */
@@ -173,6 +174,11 @@ export class SchedulerMember {
   /** Why this member cannot go on, if so. */
   get failure(): unknown {
     return this.#failure;
+  }
+
+  /** Resolves with `failure` once there is one. */
+  get failed(): Promise<unknown> {
+    return this.#failed.promise;
   }
 
   /** Whether the others have removed this member. */
@@ -357,6 +363,7 @@ export class SchedulerMember {
   #fail(cause: unknown): void {
     if (this.#failure !== undefined || this.#isClosed) return;
     this.#failure = cause;
+    this.#failed.resolve(cause);
     this.#options.runtime.logger.fatal('this member of the scheduler cannot go on; a restart is needed', {
       error: cause,
     });

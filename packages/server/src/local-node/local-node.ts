@@ -1,14 +1,22 @@
-import { type Damage, describeDamage, type Engine, type Integrity, MemoryEngine } from '@flotilla/engine';
+import {
+  type Damage,
+  describeDamage,
+  type Engine,
+  type Integrity,
+  MemoryEngine,
+  schedulerMarksKey,
+} from '@flotilla/engine';
 import { physicalPartOf } from '@flotilla/protocol';
 import {
   MemorySnapshotDirectory,
   openRaftStore,
   type RaftStore,
   type RaftStoreConfig,
+  type RaftStoreError,
   type RegionMachineKind,
   type Transport,
 } from '@flotilla/raftstore';
-import type { Runtime } from '@flotilla/runtime';
+import { lacksDescriptors, type Runtime } from '@flotilla/runtime';
 import { LocalSchedulerClient } from '@flotilla/scheduler';
 import { defaultGrownRegionBytes, type SchedulerClient } from '@flotilla/scheduler-client';
 import { createLocalStore, type LocalStoreCalls } from '../store/local-store.ts';
@@ -30,6 +38,8 @@ export interface LocalNodeOptions {
   readonly storeConfig?: Partial<RaftStoreConfig>;
   /** Promises that no other process is served through this node, so that whatever is begun on it dies with this process. */
   readonly servesOnlyThisProcess?: boolean | undefined;
+  /** Promises that the caller opens the node again after it has stopped for lack of file descriptors, and hears of such a stop. */
+  readonly onShortage?: ((error: RaftStoreError) => void) | undefined;
   /** Promises that the caller gives its periodic duties to `shortRuns`. */
   readonly catchesUp?: boolean | undefined;
   /** As that of a `DirectoryFormat`. */
@@ -63,7 +73,8 @@ const measuring: Partial<RaftStoreConfig> = { measuresLazily: true, regionMaxByt
 export async function openLocalNode(options: LocalNodeOptions): Promise<LocalNode> {
   const closing: (() => Promise<void>)[] = [];
   const close = async (): Promise<void> => {
-    for (let end = closing.pop(); end !== undefined; end = closing.pop()) await end();
+    // A part that fails to close must not leave the directory locked.
+    await closing.pop()?.().finally(close);
   };
   try {
     return await openParts(options, closing, close);
@@ -80,6 +91,7 @@ async function openParts(
     isCopy,
     machines,
     mayMark,
+    onShortage,
     runtime,
     servesOnlyThisProcess,
     storeConfig = {},
@@ -92,7 +104,8 @@ async function openParts(
     dataDirectory === undefined
       ? memoryStorage(runtime)
       : await openLocalDirectory(dataDirectory, runtime, onOpen, mayMark);
-  const core = await openLocalScheduler(schedulerEngine, runtime, onOpen, dataDirectory);
+  const recordedMarks = storage.raftEngine.getSync(schedulerMarksKey);
+  const core = await openLocalScheduler(schedulerEngine, runtime, onOpen, dataDirectory, recordedMarks);
   let predecessors: Predecessors | undefined;
   if (path !== undefined && servesOnlyThisProcess === true) {
     const { from, until } = core.timestamps.serveAlone();
@@ -118,7 +131,12 @@ async function openParts(
     config: { ...measuring, grownRegionBytes: hasOwnSizes ? 0 : defaultGrownRegionBytes, ...storeConfig },
     taskWorkers: 'inline',
     machines,
-    onFatal: (error) => warnOfStop(error, dataDirectory),
+    schedulerMarks: path === undefined ? undefined : () => core.marks,
+    otherFailure: () => schedulerEngine.findLoss?.() ?? (lacksDescriptors(core.failure) ? core.failure : undefined),
+    onFatal(error) {
+      if (error.code === 'tooManyOpenFiles' && onShortage !== undefined) onShortage(error);
+      else warnOfStop(error, dataDirectory);
+    },
   });
   closing.push(() => store.close());
   const { integrity } = storage.kvEngine;
@@ -162,7 +180,7 @@ function memoryStorage({ clock }: Runtime) {
     path: undefined,
     kvEngine: new MemoryEngine(),
     raftEngine: new MemoryEngine(),
-    schedulerEngine: new MemoryEngine(),
+    schedulerEngine: new MemoryEngine() as Engine,
     snapshotDirectory: new MemorySnapshotDirectory(clock),
   };
 }

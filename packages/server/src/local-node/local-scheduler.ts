@@ -20,16 +20,25 @@ export async function openLocalScheduler(
   runtime: Runtime,
   onOpen: (part: { close(): Promise<void> }) => void,
   directory = '',
+  recordedMarks?: Uint8Array,
 ): Promise<SchedulerCore> {
   let core: SchedulerCore;
   try {
-    core = await SchedulerCore.open({ engine, runtime, config });
+    core = await SchedulerCore.open({ engine, runtime, config, recordedMarks });
     onOpen(core);
   } catch (error) {
     if (!(error instanceof SchedulerDataError) || error.code !== 'formatVersionMismatch') throw error;
     // Once a storage node has run on the directory, the database has a layout that only a member may write to.
     const network = { send: async () => false };
-    const member = await SchedulerMember.open({ engine, runtime, config, network, name: 'node', address: noAddress });
+    const member = await SchedulerMember.open({
+      engine,
+      runtime,
+      config,
+      recordedMarks,
+      network,
+      name: 'node',
+      address: noAddress,
+    });
     onOpen(member);
     core = await leadAlone(member, runtime, directory);
   }

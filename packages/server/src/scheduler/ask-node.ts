@@ -26,3 +26,26 @@ export async function askNode(
   const { message = 'no reason is known' } = outcome.cause as { readonly message?: string };
   return { type: 'silent', reason: message };
 }
+
+/** The card of the process at an address; `undefined` if none answers with one. The question tells that process nothing. Never rejects. */
+export async function cardAt(
+  address: string,
+  runtime: Runtime,
+  signal: AbortSignal,
+): Promise<flotillapb.NodeCard | undefined> {
+  const answer = await askNode(address, flotillapb.NodeCard.create(), runtime, signal);
+  return answer.type === 'card' ? answer.card : undefined;
+}
+
+/** Names the process that answers at an address and advertises it. For a process that has not begun its survey, and so cannot answer itself. */
+export async function describeHolderOf(
+  address: string,
+  runtime: Runtime,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const card = await cardAt(address, runtime, signal);
+  // A name may still lead to a machine that has another name by now.
+  if (card?.address !== address) return undefined;
+  if (card.storeId) return `store ${card.storeId}`;
+  return card.memberId === 0 ? 'another node' : `member ${card.memberId} of the scheduler`;
+}

@@ -11,7 +11,7 @@ import {
 } from '@flotilla/scheduler';
 import { isSchedulerError, memberAddress, memberAddresses, OperatorClient } from '@flotilla/scheduler-client';
 import { BehaviorSubject } from 'rxjs';
-import { askNode } from './ask-node.ts';
+import { askNode, cardAt } from './ask-node.ts';
 import { GrpcMemberNetwork } from './member-network.ts';
 import { createMemberServices, type KnownMembers } from './scheduler-member-services.ts';
 
@@ -144,6 +144,7 @@ export class SchedulerHost {
     const member = await SchedulerMember.open({
       ...options,
       network: this.#network,
+      findStoreAt: async (address) => (await cardAt(address, options.runtime, this.#closing.signal))?.storeId,
       metAt: (memberId) => this.#survey?.metAt(memberId),
     });
     this.#member = member;

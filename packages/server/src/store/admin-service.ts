@@ -104,7 +104,10 @@ async function regionHash(
 }
 
 function regionNotFound(regionId: number): errorpb.Error {
-  return errorpb.Error.create({ message: `region ${regionId} is not on this store`, regionNotFound: { regionId } });
+  return errorpb.Error.create({
+    message: `region ${regionId} is not on this store`,
+    regionNotFound: errorpb.RegionNotFound.create({ regionId }),
+  });
 }
 
 /** A store's state as the admin service and the status page tell it. */

@@ -82,13 +82,6 @@ export const schedulingMutants: readonly Mutant[] = [
     id: 'ids-from-the-last-batch',
     description: 'a restart gives out ids of the batch that was under way again',
     profile,
-    edits: [
-      {
-        module: 'scheduler/id-allocator',
-        find: 'const mark = this.#mark + Math.max(count, this.#batchSize);',
-        replace: 'const mark = this.#mark + Math.max(count, this.#batchSize); const durable = this.#mark;',
-      },
-      { module: 'scheduler/id-allocator', find: 'encodeNumber(mark)', replace: 'encodeNumber(durable)' },
-    ],
+    edits: [{ module: 'scheduler/id-allocator', find: 'encodeNumber(mark)', replace: 'encodeNumber(this.#mark)' }],
   },
 ];

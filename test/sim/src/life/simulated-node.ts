@@ -183,6 +183,10 @@ export class SimulatedNode {
     const { engine, runtime, survey } = run;
     run.member = await SchedulerMember.open({
       ...{ address, engine, invitation, runtime, name: nodeMemberName },
+      findStoreAt: async (at) => {
+        const other = this.#world.nodeAt(at);
+        return other?.isRunning ? (other.store.store?.storeId ?? 0) : undefined;
+      },
       metAt: (memberId) => survey.metAt(memberId),
       isDiskSick: () => this.store.store?.diskTrouble?.()?.hasQuickerPeers === true,
       network: {
