@@ -3,7 +3,7 @@ import { type CallOptions, createRawClient, resolveRawClientConfig } from '@flot
 import { type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import { flotillapb, type kvrpcpb, type MethodDefinition } from '@flotilla/protocol';
 import { archiveRecordKey, decodeRecord, hasWritten } from './archive-record.ts';
-import { type ArchiveSettings, keepTooShort } from './archive-settings.ts';
+import type { ArchiveSettings } from './archive-settings.ts';
 import { BackupError, type BackupErrorCode } from './backup-error.ts';
 
 export { type ArchiveSettings, checkedSettings, defaultKeepMs, type Environment } from './archive-settings.ts';
@@ -44,19 +44,7 @@ export class ArchiveCalls implements Disposable {
     const { allowsOutage = false, isUnattended = false, signal, takeOver = '', timeoutMs } = options;
     const request = { url, keepMs, keyFile, intervalMs, answersKnocks, allowsOutage, isUnattended, takeOver };
     const build = (context: kvrpcpb.Context) => ({ context, ...request });
-    try {
-      return await this.#call('start the archive', Archives.startArchive, build, { signal, timeoutMs });
-    } catch (cause) {
-      if (keepMs !== 0 || (cause as Error).message !== keepTooShort) throw cause;
-      // A node of release 0.8 has to be told the settings of its own archive.
-      const running = await this.status({ signal, timeoutMs });
-      if (!running?.keepMs) {
-        const text =
-          "a node of release 0.8 cannot look the archive's keep up; give keep, such as '7d', or upgrade the nodes";
-        throw new BackupError('invalidSetting', text, { cause });
-      }
-      return this.start({ ...settings, keepMs: running.keepMs, intervalMs: intervalMs || running.intervalMs }, options);
-    }
+    return this.#call('start the archive', Archives.startArchive, build, { signal, timeoutMs });
   }
 
   /** Resolves with the last status of the archive, if there was one. */

@@ -7,7 +7,7 @@ export interface ArchiveOrder extends ArchiveSettings {
   readonly clusterId: number;
 }
 
-/** Stands in an order until the target has told its `keep`. A node of release 0.8 needs a number, and removes no file under this one. */
+/** Stands in an order until the target has told its `keep`. No file is removed under this one. */
 const unknownKeepMs = Number.MAX_SAFE_INTEGER;
 
 /** The order for an archive with these settings. */

@@ -29,9 +29,6 @@ export const defaultKeepMs: number = 7 * 86_400_000;
 /** A second. */
 export const defaultIntervalMs = 1_000;
 
-/** A node of release 0.8 also says this when a request has no `keep`. */
-export const keepTooShort = 'an archive is kept for at least a second';
-
 const minKeepMs = 1_000;
 /** After a crash, the changes of one interval are read again, so they have to be younger than the default lifetime of old versions. */
 const intervalRangeMs = { min: 100, max: 300_000 };
@@ -71,7 +68,8 @@ export function placeOf(text: string): ArchivePlace {
 export function checkedSettings(given: ArchiveSettings, dataDirectory?: string): ArchiveSettings {
   const { answersKnocks = false, intervalMs, keepMs, keyFile } = given;
   const { type, url } = placeOf(given.url);
-  if (!isAbsentOrWithin(keepMs, minKeepMs, Number.MAX_SAFE_INTEGER)) throw invalid(keepTooShort);
+  if (!isAbsentOrWithin(keepMs, minKeepMs, Number.MAX_SAFE_INTEGER))
+    throw invalid('an archive is kept for at least a second');
   if (!isAbsentOrWithin(intervalMs, intervalRangeMs.min, intervalRangeMs.max))
     throw invalid('the interval of an archive is from 100ms to 5m');
   if (keyFile === '' || controlCharacter.test(keyFile ?? '')) throw invalid('the key file needs a path');

@@ -36,7 +36,6 @@ import { createMaintenanceService } from './service/maintenance-service.ts';
 import { MemberStateReader } from './service/member-state.ts';
 import { adoptPlannedMembers } from './service/planned-members.ts';
 import { createProbePages } from './service/probe-pages.ts';
-import { allKeepSecrets, knowledgeHeader } from './service/secret-keeping.ts';
 import { createWatchService } from './service/watch-service.ts';
 
 /** The dependencies of the server, which closes none of them. */
@@ -97,8 +96,7 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const tokens = new CallerTokens(machine, runtime.clock);
   const accountChanges = new AccountChanges(machine, runtime);
   const context: ServiceContext = { accountChanges, machine, headers, tokens };
-  const keepsSecrets = () => allKeepSecrets(schedulerClient, memberId, runtime);
-  const keyRenewal = renewExposedKey(machine, keepsSecrets, runtime);
+  const keyRenewal = renewExposedKey(machine, runtime);
   const space = new SpaceGuard({ ...options, machine, memberId });
   const { logger } = runtime;
   const guard = { access, logger, userOf: (token: string) => tokens.userOf(token) };
@@ -106,10 +104,7 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const closing = new AbortController();
   void adoptPlannedMembers({ machine, roster, runtime, schedulerClient }, closing.signal);
   const memberState = new MemberStateReader({ ...options, roster, replica: machine.replica, storeId: memberId });
-  const methods = guardMethods(
-    createServices(context, { ...options, roster, memberState }, keepsSecrets, space),
-    guard,
-  );
+  const methods = guardMethods(createServices(context, { ...options, roster, memberState }, space), guard);
   const leaderGuard = new LeaderGuard(machine.replica, runtime);
   const meter = new CallMeter(methods);
   const grpc = new GrpcFront(methods, leaderGuard, meter, runtime);
@@ -146,7 +141,6 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
 function createServices(
   context: ServiceContext,
   options: EtcdServerOptions & { readonly roster: ClusterRoster; readonly memberState: MemberStateReader },
-  keepsSecrets: () => Promise<boolean>,
   space: SpaceGuard,
 ): ServedMethod[] {
   const { runtime, schedulerClient, memberState, store } = options;
@@ -163,7 +157,7 @@ function createServices(
       isLearner: () => memberState.isLearner,
       findLeader: async (signal) => (await schedulerClient.getRegion(machineRange.start, signal))?.leader?.storeId,
     }),
-    ...createAuthService(context, keepsSecrets, new Audit(runtime.logger)),
+    ...createAuthService(context, new Audit(runtime.logger)),
     ...createLockService(context),
     ...createElectionService(context),
     ...createHealthService(context.machine.replica, memberState),
@@ -183,7 +177,8 @@ function createPages(
       isOpen: true,
       show: async () => ({
         ...jsonPage(200, { etcdserver: version, etcdcluster: cluster, storage: cluster }),
-        headers: { [knowledgeHeader]: 'grants, secrets' },
+        // A node of release 0.9 makes a secret key for logins only if all others say this.
+        headers: { 'x-flotilla-knows': 'secrets' },
       }),
     },
     '/metrics': {

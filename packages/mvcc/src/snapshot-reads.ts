@@ -283,16 +283,10 @@ export class SnapshotReads {
     const context = contextOf(request);
     const version = await this.#steps.freshTimestamp();
     if (version === undefined) return create();
-    if (request.limit > 0) {
-      const scanning = this.scan({ ...request, version });
-      if (request.probe === undefined) return { ...(await scanning), version };
-      const [response, isProbeEmpty] = await Promise.all([scanning, this.#isEmpty(request.probe, context, version)]);
-      return { ...response, version, isProbeEmpty };
-    }
-    // A client of 0.5.0 asks for no pairs in order to get a transaction's start timestamp.
-    const entered = checkRegion(this.#steps.storage, context, { ranges: [request] });
-    if (entered.type === 'refused') return create({ regionError: entered.error });
-    return create({ version });
+    const scanning = this.scan({ ...request, version });
+    if (request.probe === undefined) return { ...(await scanning), version };
+    const [response, isProbeEmpty] = await Promise.all([scanning, this.#isEmpty(request.probe, context, version)]);
+    return { ...response, version, isProbeEmpty };
   }
 
   async #isEmpty({ endKey, startKey }: kvrpcpb.ReadRange, context: kvrpcpb.Context, version: bigint): Promise<boolean> {

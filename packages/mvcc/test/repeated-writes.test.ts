@@ -49,8 +49,7 @@ test('repetitions that are given up among others keep their late first copies ou
 
 test('increments with bounds share a few commands, and each sees those before it', async () => {
   const { commands, write } = openStore();
-  // A client of release 0.8 sends a condition beside the bounds, which no entry meets.
-  const bounded = { bounds: { min: 0, max: 40 }, hasCondition: true, ifCommitTs: 0n, ifStartTs: 1n };
+  const bounded = { bounds: { min: 0, max: 40 } };
   const answers = await Promise.all(Array.from({ length: 60 }, (_, at) => write(100 + at, bounded)));
   expect(answers.filter(({ isOutOfBounds }) => isOutOfBounds).map(({ number }) => number)).toEqual(Array(20).fill(40));
   expect(commands.mock.calls.length).toBeLessThan(5);

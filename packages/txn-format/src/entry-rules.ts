@@ -25,9 +25,7 @@ const { EntryOp } = kvrpcpb;
 
 /** The rule of a client's request. */
 export function ruleOf(request: kvrpcpb.WriteEntryRequest): Rule {
-  const { bounds, ifCommitTs, ifStartTs, key, op, value } = request;
-  // A client of release 0.8 sends a condition that never holds beside the bounds of an increment.
-  const hasCondition = request.hasCondition && !(op === EntryOp.IncrementEntry && bounds !== undefined);
+  const { hasCondition, ifCommitTs, ifStartTs, key, op, value } = request;
   return (read, nowMs) => {
     if (op === EntryOp.PutEntry && !hasCondition) return { write: withFixedExpiry(value, nowMs) };
     const stored = read();

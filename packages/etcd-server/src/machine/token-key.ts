@@ -8,28 +8,23 @@ import type { MachineAccess } from './machine-access.ts';
 import { decodeAnswer } from './machine-answer.ts';
 
 const { AccountChange, AccountQuery, Command, Query } = coordinationpb;
-const exposedKeyBytes = 32;
 const lookEveryMs = 5_000;
 
 /** The query for the key, which only a node may ask. */
 export const tokenKeyQuery = Query.encode(Query.create({ account: AccountQuery.create({ tokenKey: {} }) }));
 
-/** A new key. One that is not secret is replaced as soon as a key can be. */
-export function newTokenKey(isSecret: boolean): Uint8Array {
-  return randomFillSync(new Uint8Array(isSecret ? secretKeyBytes : exposedKeyBytes));
+/** A new key, which counts as secret. */
+export function newTokenKey(): Uint8Array {
+  return randomFillSync(new Uint8Array(secretKeyBytes));
 }
 
-/** While this store leads the machine, replaces a key that users may know, once `keepsSecrets` finds that every store has been upgraded. */
-export function renewExposedKey(
-  machine: MachineAccess,
-  keepsSecrets: () => Promise<boolean>,
-  { logger, timers }: Runtime,
-): TimerHandle {
+/** While this store leads the machine, replaces a key that users may know. */
+export function renewExposedKey(machine: MachineAccess, { logger, timers }: Runtime): TimerHandle {
   const look = async (): Promise<void> => {
     const bytes = machine.replica.isLeader ? await machine.readHere(tokenKeyQuery) : undefined;
     const account = bytes && decodeAnswer(bytes).account;
-    if (account?.isEnabled !== true || account.tokenKey.length === secretKeyBytes || !(await keepsSecrets())) return;
-    const renewal = AccountChange.create({ renewTokenKey: { tokenKey: newTokenKey(true) } });
+    if (account?.isEnabled !== true || account.tokenKey.length === secretKeyBytes) return;
+    const renewal = AccountChange.create({ renewTokenKey: { tokenKey: newTokenKey() } });
     decodeAnswer(await machine.write(Command.encode(Command.create({ account: renewal }))));
     logger.warn(
       'the key that signs logins was replaced, because earlier versions told it to users; clients log in again',

@@ -13,11 +13,7 @@ const bcryptCost = 10;
 const mostPasswordBytes = 72;
 
 /** etcd's service `Auth`. Passwords are hashed here: the log has hashes alone. */
-export function createAuthService(
-  context: ServiceContext,
-  keepsSecrets: () => Promise<boolean>,
-  audit: Audit,
-): ServedMethod[] {
+export function createAuthService(context: ServiceContext, audit: Audit): ServedMethod[] {
   const calls = new MachineCalls(context);
   const change = async (call: Call, account: Partial<coordinationpb.AccountChange>) => {
     const answer = await calls.command(call, { account: coordinationpb.AccountChange.create(account) }, 'account');
@@ -42,9 +38,7 @@ export function createAuthService(
       const { header, isEnabled, revision } = await ask(call, { status });
       return { header, enabled: isEnabled, authRevision: BigInt(revision) };
     }),
-    unary(Auth.authEnable, async (_request, call) =>
-      change(call, { enable: { tokenKey: newTokenKey(await keepsSecrets()) } }),
-    ),
+    unary(Auth.authEnable, async (_request, call) => change(call, { enable: { tokenKey: newTokenKey() } })),
     unary(Auth.authDisable, (disable, call) => change(call, { disable })),
     unary(Auth.userAdd, async (request, call) => {
       if (request.name === '') throw etcdError('userEmpty');

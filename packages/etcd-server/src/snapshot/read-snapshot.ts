@@ -115,5 +115,5 @@ async function readAccounts(reader: BoltReader): Promise<coordinationpb.Accounts
       throw new SnapshotError('damaged', 'the database is damaged: the revision of its accounts is no number');
     revision = Number(value.readBigUInt64BE());
   }
-  return { isEnabled, revision, tokenKey: newTokenKey(true) };
+  return { isEnabled, revision, tokenKey: newTokenKey() };
 }

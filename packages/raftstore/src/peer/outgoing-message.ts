@@ -21,7 +21,6 @@ export function sendRaftMessage(peer: Replica, message: Message): void {
     regionEpoch: peer.region.regionEpoch,
     startKey: introduces ? peer.region.startKey : noKey,
     endKey: introduces ? peer.region.endKey : noKey,
-    joinsCalls: true,
     isDamaged: peer.isDamaged,
     diskFull: tellsOfFullDisk(peer),
     deletesFollow: tellsOfDeletes(peer, message),
