@@ -83,7 +83,7 @@ export class BackgroundScans {
   resume(context: kvrpcpb.Context): void {
     if (this.#steps.limits.deletionsPerSurvey === Number.POSITIVE_INFINITY) return;
     const view = this.#steps.storage.view(context);
-    if (view.type === 'refused' || !this.#steps.knowledge.features.allows('historyFamily')) return;
+    if (view.type === 'refused') return;
     try {
       const { formerRuns } = this.#steps.knowledge.memory(view.value).savedTombstones;
       if (formerRuns === undefined) return;

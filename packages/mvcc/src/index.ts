@@ -1,4 +1,3 @@
-export type { HistoryFamilySource } from './cluster-features.ts';
 export { createEngineRegionStorage } from './engine-region-storage.ts';
 export type { CatalogSource } from './indexes/schema-versions.ts';
 export type { TransactionLimits } from './limits.ts';

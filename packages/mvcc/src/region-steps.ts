@@ -3,7 +3,6 @@ import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { RequestKind } from '@flotilla/raftstore';
 import { assert, clientOf, noteWait, type Runtime } from '@flotilla/runtime';
 import { expiryOf } from '@flotilla/txn-format';
-import type { ClusterFeatures } from './cluster-features.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import { TransactionNotes } from './lock-diagnostics/transaction-notes.ts';
@@ -74,7 +73,6 @@ interface RegionStepsOptions {
   readonly runtime: Runtime;
   readonly time: ClusterTime | undefined;
   readonly limits: TransactionLimits;
-  readonly features: ClusterFeatures;
 }
 
 /** A region counts as watched for this long after a watcher's last request. */
@@ -105,7 +103,7 @@ export class RegionSteps {
   readonly hooks: StoreHooks;
   readonly #shared: SharedState;
 
-  constructor({ features, hooks, limits, runtime, storage, time }: RegionStepsOptions) {
+  constructor({ hooks, limits, runtime, storage, time }: RegionStepsOptions) {
     this.hooks = hooks;
     this.storage = storage;
     this.runtime = runtime;
@@ -116,7 +114,6 @@ export class RegionSteps {
     this.knowledge = new RegionKnowledge({
       time,
       maxReadTs: this.maxReadTs,
-      features,
       latches,
       runtime,
       limits,
@@ -130,7 +127,6 @@ export class RegionSteps {
       hits,
       latches,
       limits,
-      features,
     };
     this.waiters = new LockWaiters(runtime);
     this.reservations = new KeyReservations(runtime, hooks.expire);

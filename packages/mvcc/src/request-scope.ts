@@ -2,7 +2,6 @@ import type { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { holdsKey, type IndexRows } from '@flotilla/txn-format';
-import type { ClusterFeatures } from './cluster-features.ts';
 import type { HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
@@ -38,7 +37,6 @@ export interface IndexCheck {
 /** What the requests of one store share. */
 export interface SharedState {
   readonly hooks: IndexCheck;
-  readonly features: ClusterFeatures;
   readonly known: KnownKeys;
   readonly latches: Latches;
   readonly searches: CommitSearches;
@@ -49,7 +47,7 @@ export interface SharedState {
 const noRecords: KnownKey = {
   commit: 0n,
   rollback: 0n,
-  form: 'pointer',
+  form: 'bare',
   lock: undefined,
   writePosition: 0,
   writeBytes: 0,
@@ -95,10 +93,6 @@ export class RequestScope implements Histories {
 
   get maxWalkedVersions(): number {
     return this.#shared.limits.walkedVersions;
-  }
-
-  get hasHistoryFamily(): boolean {
-    return this.#shared.features.allows('historyFamily');
   }
 
   get isConverted(): boolean {

@@ -256,7 +256,7 @@ export class SnapshotReads {
     const expired: Uint8Array[] = [];
     const expiredUpToMs = seesExpired ? Number.NEGATIVE_INFINITY : expiryBoundOf(request, steps.nowMs());
     let response = await scanner({ steps, context, view, request, limits, expiredUpToMs, expired });
-    if (tombstones.takeLearned() && steps.knowledge.features.allows('historyFamily')) this.#saveTombstoneRuns(context);
+    if (tombstones.takeLearned()) this.#saveTombstoneRuns(context);
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
     if (regionError !== undefined) return create({ regionError });
     if ((request.withCatalog === true || request.withEntries === true) && response.regionError === undefined) {

@@ -3,7 +3,6 @@ import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { BackgroundScans } from './background-scans.ts';
-import { featuresOf, type HistoryFamilySource } from './cluster-features.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
 import { StoreSweepers } from './entries/store-sweepers.ts';
 import { EntryStore } from './entry-store.ts';
@@ -44,8 +43,6 @@ export interface TransactionStoreOptions {
   readonly runtime: Runtime;
   /** The cluster's time, which new leaders read. Without it the store is alone: no other store has ever led its regions. */
   readonly time?: ClusterTime | undefined;
-  /** True unless given. Tests turn it off to get keys in the layout before format 5, which a store has to read and convert. */
-  readonly hasHistoryFamily?: HistoryFamilySource | undefined;
   /** Other sizes of caches and pages than the defaults. */
   readonly limits?: Partial<TransactionLimits> | undefined;
   /** Asks other stores about a transaction, for `verified`. Closed with the store. */
@@ -101,7 +98,6 @@ export class TransactionStore {
   constructor({
     arbiter,
     defaultLifetimeMs = 600_000,
-    hasHistoryFamily = true,
     indexAgent,
     kvEngine,
     limits: given,
@@ -131,8 +127,7 @@ export class TransactionStore {
         this.#reservations.forget(regionId);
       },
     };
-    const features = featuresOf(hasHistoryFamily);
-    this.#steps = new RegionSteps({ features, hooks, limits, runtime, storage, time });
+    this.#steps = new RegionSteps({ hooks, limits, runtime, storage, time });
     this.time = this.#steps.schedulerTime;
     this.#reservations = this.#steps.reservations;
     const writer = new EntryWriter(this.#steps);
@@ -347,11 +342,8 @@ export class TransactionStore {
     if (entered.type === 'refused') return kvrpcpb.ScanLocksResponse.create({ regionError: entered.error });
     // A transaction that locks after this look commits above the safe point.
     this.#steps.maxReadTs.raise(request.maxVersion);
-    // Each garbage collection begins here, and converts the region once the layout is allowed.
-    await this.#steps.knowledge.features.refresh('historyFamily');
-    const view = this.#steps.storage.view(contextOf(request));
-    const convertedUpTo = view.type === 'done' ? this.#steps.knowledge.memory(view.value).conversion.upTo : undefined;
-    if (view.type === 'done' && this.#garbageCollector.isClean(view.value)) {
+    const convertedUpTo = this.#steps.knowledge.memory(entered.value).conversion.upTo;
+    if (this.#garbageCollector.isClean(entered.value)) {
       this.#steps.hits.cleanRegions += 1;
       return kvrpcpb.ScanLocksResponse.create({ isClean: true, isLast: true, convertedUpTo });
     }

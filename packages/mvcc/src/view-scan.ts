@@ -39,7 +39,6 @@ export async function scanHere<More>(
   const memory = steps.knowledge.memory(view);
   const recorder = memory.tombstones.record();
   const locks = memory.locked.beginReading();
-  const hasHistoryFamily = steps.knowledge.features.allows('historyFamily');
   const isExpired = (key: Uint8Array, value: Uint8Array): boolean =>
     isExpiredBy(key, value, expiredUpToMs) && expired.push(key) > 0;
   const read = (snapshot: RecordSnapshot, safePoint: bigint, now: LeaderMemory) => {
@@ -47,7 +46,7 @@ export async function scanHere<More>(
     if (error !== undefined) return Promise.resolve(create({ pairs: [kvrpcpb.KvPair.create({ error })] }));
     const mayBeLocked = now === memory ? locks?.mayBeLocked : undefined;
     const { clock } = steps.runtime;
-    const help = { clock, limits, tombstones: now.tombstones, recorder, isExpired, mayBeLocked, hasHistoryFamily };
+    const help = { clock, limits, tombstones: now.tombstones, recorder, isExpired, mayBeLocked };
     return walk(snapshot, request, help);
   };
   let snapshot: RecordSnapshot | undefined;

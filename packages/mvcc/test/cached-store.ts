@@ -63,7 +63,7 @@ export function createCachedStore(limits: Partial<TransactionLimits>) {
       return outcome;
     },
   };
-  const store = new TransactionStore({ storage, runtime, hasHistoryFamily: true, kvEngine: engine, limits });
+  const store = new TransactionStore({ storage, runtime, kvEngine: engine, limits });
   let last = 0n;
   const now = () => (last += 2n);
 

@@ -33,7 +33,7 @@ async function electLeader(limits: Partial<TransactionLimits> = {}, ttlMsOf = (_
     };
     return { type: 'done', value: { ...opened.value, scan } };
   };
-  let store = new TransactionStore({ storage: inner, runtime, hasHistoryFamily: true });
+  let store = new TransactionStore({ storage: inner, runtime });
   const prewrite = async (names: readonly (string | number)[], startVersion: bigint, tryOnePc = false) => {
     const mutations = names.map((name) => {
       const value = storedValue('user', runtime.clock.wallMs() + ttlMsOf(Number(name)));
@@ -52,7 +52,6 @@ async function electLeader(limits: Partial<TransactionLimits> = {}, ttlMsOf = (_
   store = new TransactionStore({
     storage: { ...inner, snapshot },
     runtime,
-    hasHistoryFamily: true,
     limits: { lockedKeys: 8, recordsPerStretch: 100, expiryMarksPerPage: 64, ...limits },
   });
   onTestFinished(() => store.close());

@@ -3,12 +3,13 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test, vi } from 'vitest';
 import { createEngineRegionStorage, TransactionStore } from '../src/index.ts';
+import { rewriteInFormerLayout } from './former-layout.ts';
 
 const key = Buffer.from('key');
 
-function storeOver(engine: MemoryEngine, hasHistoryFamily = true) {
+function storeOver(engine: MemoryEngine) {
   const runtime = new SimulatedWorld(1).createRuntime('store');
-  return new TransactionStore({ storage: createEngineRegionStorage(engine), runtime, hasHistoryFamily });
+  return new TransactionStore({ storage: createEngineRegionStorage(engine), runtime });
 }
 
 test('a lock stays in sight of scans when all versions of its key are collected', async () => {
@@ -38,20 +39,22 @@ test('garbage collection leaves nothing of a key that was only locked and given 
 
 test('a large garbage collection takes several snapshots, and leaves no key out between them', async () => {
   const engine = new MemoryEngine();
-  const store = storeOver(engine, false);
+  let store = storeOver(engine);
   const keys = Array.from({ length: 2_300 }, (_, at) => Buffer.from(`key ${at}`));
   for (const startVersion of [10n, 20n]) {
     const mutations = keys.map((one) => kvrpcpb.Mutation.create({ op: kvrpcpb.Op.Put, key: one, value: one }));
     await store.prewrite(kvrpcpb.PrewriteRequest.create({ mutations, primaryLock: keys[0]!, startVersion }));
     await store.commit(kvrpcpb.CommitRequest.create({ keys, startVersion, commitVersion: startVersion + 1n }));
   }
+  await rewriteInFormerLayout(engine);
+  store = storeOver(engine);
   // The former layout keeps each key's head and versions in one family.
   const records = async () => (await engine.scan(dataRange('write', Buffer.of(), Buffer.of()))).length;
   expect(await records()).toBe(3 * keys.length);
   const snapshot = vi.spyOn(engine, 'snapshot');
   await store.gc(kvrpcpb.GcRequest.create({ safePoint: 30n }));
   expect(snapshot.mock.calls.length).toBeGreaterThan(1);
-  expect(await records()).toBe(2 * keys.length);
+  expect(await records()).toBe(keys.length);
   const { pairs } = await store.scan(kvrpcpb.ScanRequest.create({ version: 40n, limit: 5_000 }));
   expect(pairs).toHaveLength(keys.length);
 });

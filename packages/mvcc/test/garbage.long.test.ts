@@ -10,6 +10,7 @@ import {
   type TransactionLimits,
   TransactionStore,
 } from '../src/index.ts';
+import { rewriteInFormerLayout } from './former-layout.ts';
 
 const { Del, Lock, Put } = kvrpcpb.Op;
 const keyOf = (at: number) => Buffer.from(`key/${10_000 + at}`);
@@ -17,7 +18,7 @@ const numbers = (count: number, from = 0) => Array.from({ length: count }, (_, a
 const nothing = { heads: 0, versions: 0, puts: 0, deletes: 0 };
 
 /** A new leader over an engine. It counts the records of keys that it reads and writes. `faults.next` decides on each write. */
-function createLeader(engine: MemoryEngine, limits: Partial<TransactionLimits> = {}, hasHistoryFamily = true) {
+function createLeader(engine: MemoryEngine, limits: Partial<TransactionLimits> = {}) {
   const inner = createEngineRegionStorage(engine);
   const world = new SimulatedWorld(1);
   const cost = { ...nothing };
@@ -60,7 +61,7 @@ function createLeader(engine: MemoryEngine, limits: Partial<TransactionLimits> =
       return { error: undefined };
     },
   };
-  const store = new TransactionStore({ storage, runtime: world.createRuntime('store'), hasHistoryFamily, limits });
+  const store = new TransactionStore({ storage, runtime: world.createRuntime('store'), limits });
   const costOf = async (work: () => Promise<unknown>) => {
     Object.assign(cost, nothing);
     await work();
@@ -165,7 +166,8 @@ test.each(['before', 'after'])(
     const engine = new MemoryEngine();
     await createLeader(engine).collect(1n);
     const [record] = await engine.scan(dataRange('history', Buffer.of(), Buffer.of()));
-    await createLeader(engine, {}, false).write(10n, Put, [1]);
+    await createLeader(engine).write(10n, Put, [1]);
+    await rewriteInFormerLayout(engine);
     await createLeader(engine).write(20n, Put, [1]);
     // Leaders of release 0.6 leave the record as it is.
     const batch = engine.batch();
@@ -186,9 +188,11 @@ test.each([false, true])(
     const left = new Set<number>();
     for (const writes of numbers(7)) {
       const engine = new MemoryEngine();
-      const { collect, faults, scan, write } = createLeader(engine, { collectedRecordsPerWrite: 1 }, isUpgraded);
+      const { write } = createLeader(engine);
       for (const start of [10n, 20n, 30n]) await write(start, Put, [1]);
       await write(40n, Del, [1]);
+      if (!isUpgraded) await rewriteInFormerLayout(engine);
+      const { collect, faults, scan } = createLeader(engine, { collectedRecordsPerWrite: 1 });
       let written = 0;
       faults.next = () => (written++ < writes ? undefined : 'lost');
       await collect(45n);
@@ -225,7 +229,7 @@ test('no snapshot changes and no garbage stays, whichever writes fail and whenev
       knownWriteBytes: 256,
       walkedVersions: oneOf(1, 9),
     };
-    let leader = createLeader(engine, limits, seed % 4 > 0);
+    let leader = createLeader(engine, limits);
     const present = new Map<number, string>();
     const snapshots: [bigint, string[]][] = [];
     for (let now = 10n; now <= 800n; now += 10n) {
@@ -237,14 +241,15 @@ test('no snapshot changes and no garbage stays, whichever writes fail and whenev
       if (op === Put && fault !== 'lost') present.set(at, `${keyOf(at)}=${value}`);
       if (op === Del && fault !== 'lost') present.delete(at);
       snapshots.push([now + 5n, [...present.values()].sort()]);
-      if (random.fraction() < 0.04) leader = createLeader(engine, limits);
+      const isRewritten = seed % 4 === 0 && now % 200n === 100n;
+      if (isRewritten) await rewriteInFormerLayout(engine);
+      if (random.fraction() < 0.04 || isRewritten) leader = createLeader(engine, limits);
       if (random.fraction() > 0.15) continue;
       snapshots.splice(0, random.integer(0, snapshots.length));
       leader.faults.next = () => (random.fraction() < 0.1 ? oneOf('lost' as const, 'unconfirmed' as const) : undefined);
       await leader.collect(snapshots[0]![0]);
       for (const [version, pairs] of snapshots) expect(await leader.scan(version), `seed ${seed}`).toEqual(pairs);
     }
-    if (seed % 4 === 0) leader = createLeader(engine, limits);
     leader.faults.next = () => undefined;
     await leader.collect(900n);
     const long = [...present.values()].filter(({ length }) => length > 1_000).length;

@@ -27,7 +27,7 @@ test.each([
 test('the commit of a lock replaces a version that the leader remembers without reading the database', async () => {
   const runtime = new SimulatedWorld(1).createRuntime('store');
   const engine = new MemoryEngine();
-  const store = new TransactionStore({ storage: createEngineRegionStorage(engine), runtime, hasHistoryFamily: true });
+  const store = new TransactionStore({ storage: createEngineRegionStorage(engine), runtime });
   const write = async (startVersion: bigint) => {
     const mutations = [kvrpcpb.Mutation.create({ key, value: Buffer.from(`at ${startVersion}`) })];
     await store.prewrite(kvrpcpb.PrewriteRequest.create({ mutations, primaryLock: key, startVersion }));

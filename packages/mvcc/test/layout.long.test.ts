@@ -14,24 +14,19 @@ import {
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { createSeededRandom, SimulatedWorld } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
-import {
-  createEngineRegionStorage,
-  type HistoryFamilySource,
-  type RegionStorage,
-  TransactionStore,
-  toBackupLayout,
-} from '../src/index.ts';
+import { createEngineRegionStorage, type RegionStorage, TransactionStore, toBackupLayout } from '../src/index.ts';
+import { rewriteInFormerLayout } from './former-layout.ts';
 
 const { Del, Lock, Put } = kvrpcpb.Op;
 const notLeader = errorpb.Error.create({ message: 'not the leader' });
 const keyOf = (at: number) => Buffer.from(`key/${10_000 + at}`);
 const numbers = (count: number, from = 0) => Array.from({ length: count }, (_, at) => from + at);
 
-/** A new leader over an engine. It counts the records that it reads in pages and writes, and loses its leadership after `writesLeft`. `stalls` hold its next write or page back. */
-function createLeader(engine: Engine, hasHistoryFamily: HistoryFamilySource = true, limits = {}) {
+/** A new leader over an engine. It counts the records that it reads in pages and writes, and loses its leadership after `writesLeft`. `stalls` hold its next page back. */
+function createLeader(engine: Engine, limits = {}) {
   const inner = createEngineRegionStorage(engine);
   const database = { paged: 0, written: 0, writesLeft: Number.POSITIVE_INFINITY, term: 1 };
-  const stalls: { write?: (() => Promise<unknown>) | undefined; page?: (() => Promise<unknown>) | undefined } = {};
+  const stalls: { page?: (() => Promise<unknown>) | undefined } = {};
   const stall = (kind: keyof typeof stalls) => {
     const work = stalls[kind];
     stalls[kind] = undefined;
@@ -58,13 +53,12 @@ function createLeader(engine: Engine, hasHistoryFamily: HistoryFamilySource = tr
     async write(context, term, changes) {
       database.writesLeft -= 1;
       if (database.writesLeft < 0) return { error: notLeader };
-      await stall('write');
       database.written += changes.length;
       return inner.write(context, term, changes);
     },
   };
   const runtime = new SimulatedWorld(1).createRuntime('store');
-  const store = new TransactionStore({ storage, runtime, hasHistoryFamily, limits });
+  const store = new TransactionStore({ storage, runtime, limits });
   return {
     database,
     stalls,
@@ -117,16 +111,6 @@ test('an insert writes one record, a scan reads one at any age, and a collection
   expect(await costOf(() => gc(50n))).toEqual({ paged: 0, written: 31 });
 });
 
-test('nothing is written to the history before the cluster is upgraded', async () => {
-  const engine = new MemoryEngine();
-  const { gc, scan, write } = createLeader(engine, false, { minKeysPerSavedRange: 1 });
-  await write(10n, Put, numbers(30));
-  await write(20n, Del, numbers(20));
-  await scan(30n);
-  await gc(15n);
-  expect([await recordsOf(engine, 'history'), await recordsOf(engine, 'write')]).toEqual([0, 80]);
-});
-
 test('a key that was only locked leaves nothing in a converted region', async () => {
   const engine = new MemoryEngine();
   const { gc, store, write } = createLeader(engine);
@@ -152,8 +136,8 @@ test('a conversion that ends at any write changes no snapshot and no backup, and
     const snapshots = new Map<bigint, string[]>();
     let now = 0n;
     for (let term = 0; term < 6; term += 1) {
-      // A new leader may not have learned yet that the cluster is upgraded.
-      const { database, gc, scan, write } = createLeader(engine, term > 0 && random.fraction() < 0.8, limits);
+      if (term === 1 || random.fraction() < 0.2) await rewriteInFormerLayout(engine);
+      const { database, gc, scan, write } = createLeader(engine, limits);
       for (let step = 0; step < 8; step += 1) {
         now += 10n;
         const [op, at] = [[Put, Put, Del, Lock][random.integer(0, 4)]!, random.integer(0, 5)];
@@ -166,7 +150,7 @@ test('a conversion that ends at any write changes no snapshot and no backup, and
       const safePoint = now - 35n;
       database.writesLeft = random.integer(1, 12);
       if (term > 0) await gc(safePoint);
-      const restored = createLeader(await restoredFrom(engine), false);
+      const restored = createLeader(await restoredFrom(engine));
       for (const [version, pairs] of snapshots) {
         if (version < safePoint) continue;
         expect(await restored.scan(version), `seed ${seed}`).toEqual(pairs);
@@ -193,7 +177,7 @@ test('a new leader jumps over deleted keys at once, and finds a key that came ba
   await first.write(20n, Del, numbers(599));
   await first.scan(30n, 1);
   await first.write(35n, Put, [700]);
-  const second = createLeader(engine, false);
+  const second = createLeader(engine);
   expect(
     (await second.costOf(async () => expect(await second.scan(40n, 1)).toEqual(['key/10599=10']))).paged,
   ).toBeLessThan(5);
@@ -206,30 +190,13 @@ test('a new leader jumps over deleted keys at once, and finds a key that came ba
   expect(await createLeader(engine).scan(15n)).toHaveLength(600);
 });
 
-test('a write that is under way as the new layout is allowed is converted too', async () => {
-  let isUpgraded = false;
-  const { gc, scan, stalls, store, write } = createLeader(new MemoryEngine(), async () => isUpgraded);
-  let collected: Promise<unknown> | undefined;
-  stalls.write = async () => {
-    isUpgraded = true;
-    await store.scanLocks(kvrpcpb.ScanLocksRequest.create({ limit: 1 }));
-    collected = gc(1n);
-    await new Promise(setImmediate);
-  };
-  await write(10n, Put, [1]);
-  await collected;
-  await write(20n, Put, [1]);
-  await write(30n, Del, [1]);
-  await gc(40n);
-  expect(await scan(50n)).toEqual([]);
-});
-
 test('a collection does not go on after another leader has collected', async () => {
   const engine = new MemoryEngine();
-  const { database, gc, scan, stalls, write } = createLeader(engine, false);
-  for (const start of [10n, 20n]) await write(start, Put, [1]);
+  for (const start of [10n, 20n]) await createLeader(engine).write(start, Put, [1]);
+  await rewriteInFormerLayout(engine);
+  const { database, gc, scan, stalls } = createLeader(engine);
   stalls.page = async () => {
-    const other = createLeader(engine, false);
+    const other = createLeader(engine);
     await other.write(30n, Del, [1]);
     await other.gc(40n);
     database.term += 2;
@@ -251,7 +218,7 @@ test('the engine learns of the space that deletions leave behind in heads', asyn
 
 test('keys that were deleted in many steps, and never scanned, are one run for the next leader', async () => {
   const engine = new MemoryEngine();
-  const first = createLeader(engine, true, { deletionsPerSurvey: 2, minKeysPerSavedRange: 8, savedDeadRanges: 1 });
+  const first = createLeader(engine, { deletionsPerSurvey: 2, minKeysPerSavedRange: 8, savedDeadRanges: 1 });
   await first.write(10n, Put, numbers(201));
   for (const step of numbers(10)) {
     await first.write(20n, Del, numbers(20, 20 * step));

@@ -5,13 +5,14 @@ import { createSeededRandom, SimulatedWorld } from '@flotilla/runtime';
 import { storedValue } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
 import { createEngineRegionStorage, type RegionStorage, TransactionStore } from '../src/index.ts';
+import { rewriteInFormerLayout } from './former-layout.ts';
 
 const { Op } = kvrpcpb;
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 
 /** A store that counts the records that it reads: one by one on its thread, and in pages of snapshots. */
-function countingStore(walkedVersions?: number, isUpgraded = () => true) {
-  const inner = createEngineRegionStorage(new MemoryEngine());
+function countingStore(walkedVersions?: number, engine = new MemoryEngine()) {
+  const inner = createEngineRegionStorage(engine);
   const reads = { single: 0, paged: 0 };
   const storage: RegionStorage = {
     ...inner,
@@ -40,16 +41,10 @@ function countingStore(walkedVersions?: number, isUpgraded = () => true) {
     },
   };
   const runtime = new SimulatedWorld(1).createRuntime('s');
-  let nowMs = 0;
-  // Each question for the cluster's versions comes late enough to be asked.
-  const clock = { wallMs: () => 0, monotonicMs: () => ++nowMs * 10_000 };
-  const hasHistoryFamily = async () => isUpgraded();
   const limits = walkedVersions === undefined ? {} : { walkedVersions };
-  const store = new TransactionStore({ storage, runtime: { ...runtime, clock }, limits, hasHistoryFamily });
+  const store = new TransactionStore({ storage, runtime, limits });
   return {
     store,
-    /** Lets the store learn whether the cluster is upgraded. */
-    refresh: () => store.scanLocks(kvrpcpb.ScanLocksRequest.create({ limit: 1 })),
     async readsOf(work: () => Promise<unknown>) {
       Object.assign(reads, { single: 0, paged: 0 });
       await work();
@@ -83,13 +78,15 @@ function countingStore(walkedVersions?: number, isUpgraded = () => true) {
 test.each([false, true])(
   'the cost of a read does not grow with the versions of its key; upgraded: %s',
   async (isUpgraded) => {
-    const { commit, get, readsOf, refresh, scan } = countingStore(undefined, () => isUpgraded);
-    await refresh();
-    for (const key of ['guard', 'hot', 'quiet']) await commit(key, Op.Put, 'first', 1n, 2n);
+    const engine = new MemoryEngine();
+    const writer = countingStore(undefined, engine);
+    for (const key of ['guard', 'hot', 'quiet']) await writer.commit(key, Op.Put, 'first', 1n, 2n);
     for (let start = 10n; start < 4_010n; start += 2n) {
-      await commit('hot', Op.Put, String(start), start, start + 1n);
-      await commit('guard', Op.Lock, '', start, start + 1n);
+      await writer.commit('hot', Op.Put, String(start), start, start + 1n);
+      await writer.commit('guard', Op.Lock, '', start, start + 1n);
     }
+    if (!isUpgraded) await rewriteInFormerLayout(engine);
+    const { commit, get, readsOf, scan } = countingStore(undefined, engine);
     const pairs = ['guard=first', 'hot=2000', 'quiet=first'];
     const cases = [
       async () => expect(await get('hot', 2_001n)).toBe('2000'),
@@ -107,8 +104,7 @@ test.each([false, true])(
 );
 
 test("an old transaction's fate is searched for beside the thread, and only once", async () => {
-  const { commit, commitOf, readsOf, refresh } = countingStore();
-  await refresh();
+  const { commit, commitOf, readsOf } = countingStore();
   for (let start = 10n; start < 2_010n; start += 2n) await commit('hot', Op.Put, '', start, start + 1n);
   const found = await readsOf(async () => expect(await commitOf('hot', 10n)).toBe(11n));
   expect(found.single + found.paged).toBeLessThan(300);
@@ -123,8 +119,7 @@ test("an old transaction's fate is searched for beside the thread, and only once
 test.each(['ascending', 'descending'])(
   'repetitions of writes to one key, %s, read each version about once',
   async (order) => {
-    const { readsOf, refresh, store } = countingStore();
-    await refresh();
+    const { readsOf, store } = countingStore();
     const key = Buffer.concat([collectionPrefix('counters'), Buffer.from('hot')]);
     const request = {
       key,
@@ -155,10 +150,10 @@ test.each(['ascending', 'descending'])(
 test.each([1, 3, 128])('random histories read as a model does, with %i versions walked', async (walked) => {
   for (let seed = 1; seed <= (process.env['FLOTILLA_SOAK'] === '0' ? 4 : 12); seed += 1) {
     const random = createSeededRandom(seed);
-    // The cluster is upgraded from the start, in the middle, or never.
-    let isUpgraded = false;
-    const upgradeStep = [1, 100, 200, 0][seed % 4];
-    const { commit, commitOf, get, refresh, scan, store } = countingStore(walked, () => isUpgraded);
+    // The records get the former layout never, once, twice or again and again.
+    const stepsPerRewrite = [Infinity, 200, 110, 20][seed % 4]!;
+    const engine = new MemoryEngine();
+    let { commit, commitOf, get, scan, store } = countingStore(walked, engine);
     const keys = ['a', 'b', 'c'];
     const model: { key: string; op: kvrpcpb.Op; value: string; start: bigint; at: bigint }[] = [];
     const lockShare = random.fraction();
@@ -169,8 +164,6 @@ test.each([1, 3, 128])('random histories read as a model does, with %i versions 
       return newest?.op === Op.Put ? newest.value : undefined;
     };
     for (let step = 1; step <= 300; step += 1) {
-      isUpgraded ||= step === upgradeStep;
-      if (step === upgradeStep) await refresh();
       const now = BigInt(step * 1_000);
       const key = keys[random.integer(0, keys.length)]!;
       const op = random.fraction() < lockShare ? Op.Lock : random.fraction() < 0.2 ? Op.Del : Op.Put;
@@ -186,6 +179,10 @@ test.each([1, 3, 128])('random histories read as a model does, with %i versions 
       if (random.fraction() < 0.01 && now - 50_000n > safePoint) {
         safePoint = now - 50_000n;
         await store.gc(kvrpcpb.GcRequest.create({ safePoint }));
+      }
+      if (step % stepsPerRewrite === 0) {
+        await rewriteInFormerLayout(engine);
+        ({ commit, commitOf, get, scan, store } = countingStore(walked, engine));
       }
       if (step % 5 !== 0) continue;
       const version = BigInt(random.integer(Number(safePoint), Number(now) + 2_000));
@@ -204,8 +201,7 @@ test.each([1, 3, 128])('random histories read as a model does, with %i versions 
 });
 
 test('a commit at the timestamp of an earlier one leaves the older versions in reach', async () => {
-  const { commit, get, refresh } = countingStore();
-  await refresh();
+  const { commit, get } = countingStore();
   await commit('a', Op.Put, 'old', 1n, 2n);
   await commit('a', Op.Put, 'replaced', 3n, 9n);
   await commit('a', Op.Put, 'new', 4n, 9n);
@@ -213,8 +209,7 @@ test('a commit at the timestamp of an earlier one leaves the older versions in r
 });
 
 test('a collection reads no head of a key whose history is all younger than the safe point', async () => {
-  const { commit, readsOf, refresh, store } = countingStore();
-  await refresh();
+  const { commit, readsOf, store } = countingStore();
   const collect = (safePoint: bigint) => readsOf(() => store.gc(kvrpcpb.GcRequest.create({ safePoint })));
   for (let key = 0; key < 100; key += 1) {
     for (const start of [100n, 200n]) await commit(`key ${key}`, Op.Put, 'value', start, start + 1n);

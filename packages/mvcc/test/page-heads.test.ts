@@ -102,7 +102,7 @@ async function withDeletedKeys(keys: readonly Uint8Array[]) {
     },
   };
   const runtime = new SimulatedWorld(1).createRuntime('store');
-  const store = new TransactionStore({ storage, runtime, hasHistoryFamily: true });
+  const store = new TransactionStore({ storage, runtime });
   const collect = (safePoint: bigint) => store.gc(kvrpcpb.GcRequest.create({ safePoint }));
   await collect(1n);
   for (const [at, op] of [kvrpcpb.Op.Put, kvrpcpb.Op.Del].entries()) {

@@ -4,7 +4,6 @@ import type { StoredFamily } from '@flotilla/engine';
 import { keyText } from '@flotilla/region';
 import { clusterKeyOf } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
-import { featuresOf } from '../src/cluster-features.ts';
 import { Latches } from '../src/latches.ts';
 import { defaultTransactionLimits as limits } from '../src/limits.ts';
 import { SavedTombstoneRuns } from '../src/memory/saved-tombstone-runs.ts';
@@ -37,7 +36,7 @@ test("the safe point's record holds for one version of the region, and one witho
 test('the record of tombstone runs holds for one version of the region', () => {
   const run = { from: 'b', to: 'c', since: 30n, keys: 256 };
   const record = recordOf('history', '0000000000000007', '000000000000001e', '4070000000000000', '000162', '000163');
-  const savedIn = (view: RegionView) => new SavedTombstoneRuns(view, new Latches(), limits, featuresOf(true));
+  const savedIn = (view: RegionView) => new SavedTombstoneRuns(view, new Latches(), limits);
   const changes = new RecordChanges();
   savedIn(viewOf(7)).replace([run], changes);
   expect(changes.list).toEqual([record]);

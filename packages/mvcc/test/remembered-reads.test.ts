@@ -1,7 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { expect, test, vi } from 'vitest';
-import { featuresOf } from '../src/cluster-features.ts';
 import { Latches } from '../src/latches.ts';
 import { defaultTransactionLimits as limits } from '../src/limits.ts';
 import { CommitSearches } from '../src/memory/commit-searches.ts';
@@ -28,7 +27,6 @@ function createRegion() {
       catalogRefusal: () => expect.unreachable('a read checks no catalog'),
       indexesOf: () => expect.unreachable('a read checks no catalog'),
     },
-    features: featuresOf(true),
     searches: new CommitSearches({ passedCommits: 0 }),
     limits,
     hits: createShortcutHits(),

@@ -17,7 +17,7 @@ function openStore() {
   const storage = createEngineRegionStorage(new MemoryEngine());
   const commands = vi.spyOn(storage, 'write');
   const runtime = new SimulatedWorld(1).createRuntime('store');
-  const store = new TransactionStore({ storage, runtime, hasHistoryFamily: true });
+  const store = new TransactionStore({ storage, runtime });
   const write = (start: number, fields: Partial<kvrpcpb.WriteEntryRequest>) =>
     store.entries.write(kvrpcpb.WriteEntryRequest.create({ ...increment, key, startTs: BigInt(start), ...fields }));
   return { commands, store, write };

@@ -49,6 +49,6 @@ export function createTwoRegions(bound: Uint8Array) {
   const runtime = new SimulatedWorld(1).createRuntime('store');
   /** A store that knows nothing but the data, as after a start or an election. */
   const lead = (options: Partial<TransactionStoreOptions> = {}) =>
-    new TransactionStore({ storage, runtime, hasHistoryFamily: true, ...options });
+    new TransactionStore({ storage, runtime, ...options });
   return { engine, faults, lead, version };
 }

@@ -3,6 +3,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
 import type { TestCluster, TestNode } from '@flotilla/test-harness';
 import { type Fault, type FaultContext, randomNode } from './fault-context.ts';
 import { pass } from './faulty-cluster.ts';
+import { leaveFormerLayout } from './former-layout.ts';
 
 /** One store crashes, and comes back. */
 export const crashes: Fault = async (context, random) => {
@@ -10,6 +11,7 @@ export const crashes: Fault = async (context, random) => {
   if (node === undefined) return;
   await beWriting(context, random);
   if (random.fraction() < 0.6) await strike(context, node, random, () => cutNode(context, node, random));
+  else await leaveFormerLayout(context, node);
   // Another fault has taken it in hand meanwhile, and starts it.
   if (context.excused.has(node)) return;
   await crash(context, node, random);

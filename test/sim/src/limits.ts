@@ -140,21 +140,13 @@ export interface DrawnClusterOptions extends TestClusterOptions {
   readonly sharesClients?: boolean;
   /** Whether floods come. To fill a work queue of the default size, they would need more calls than a seed can afford. */
   readonly isFlooded?: boolean;
-  /** How long the clients work. With it, half of the seeds begin in the former layout of transactions' keys, and convert on the way. */
-  readonly upgradesWithinMs?: number;
 }
 
 /** A cluster with the limits that its seed draws: each is off, tiny or at its default, mostly with equal chances. */
 export class DrawnCluster extends TestCluster {
   readonly #limits: string;
 
-  constructor({
-    coordinates = false,
-    isFlooded = false,
-    sharesClients = false,
-    upgradesWithinMs = 0,
-    ...options
-  }: DrawnClusterOptions) {
+  constructor({ coordinates = false, isFlooded = false, sharesClients = false, ...options }: DrawnClusterOptions) {
     const isDiskSlow = (options.syncMs?.max ?? 0) > quickSyncMs;
     const draw = (table: Readonly<Record<string, Choices>>) =>
       options.hasDefaultLimits ? {} : drawLimits(options.seed, table, isDiskSlow);
@@ -167,13 +159,8 @@ export class DrawnCluster extends TestCluster {
     const admissionLimits = isFlooded ? { doorLimit: floodedLimit } : draw(admission);
     const machines = coordinates ? [createCoordinationMachine(machineConfig)] : [];
     const fastPath = fastPaths[createSeededRandom(options.seed).fork('fast path').integer(0, fastPaths.length)];
-    const upgradeMs = Math.floor(
-      upgradesWithinMs * (1.6 * createSeededRandom(options.seed).fork('upgrade').fraction() - 0.8),
-    );
-    const layout = upgradeMs > 0 ? { formerLayoutUntilMs: upgradeMs } : {};
     super({
       ...options,
-      ...layout,
       ...clientLimits,
       fastPath,
       admissionRules: admissionRulesOf(admissionLimits['doorLimit']),
@@ -189,7 +176,6 @@ export class DrawnCluster extends TestCluster {
       ...machineConfig,
       ...clientLimits,
       ...admissionLimits,
-      ...layout,
       fastPath,
     });
     this.#limits = drawn.map(([name, value]) => `${name} ${value}`).join(', ');

@@ -141,7 +141,7 @@ class Simulation {
       marksDatabases: true,
       slowReads: true,
     };
-    return new Simulation(plan, new DrawnCluster({ ...options, sharesClients: true, upgradesWithinMs: plan.busyMs }));
+    return new Simulation(plan, new DrawnCluster({ ...options, sharesClients: true }));
   }
 
   get brokenInvariants(): readonly Error[] {

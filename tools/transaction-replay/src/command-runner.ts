@@ -27,8 +27,8 @@ const calls: Readonly<Record<string, Call>> = {
   KvGc: (store, fields) => store.gc(kvrpcpb.GcRequest.create(fields)),
 };
 
-/** A case's records are given in the former layout. The store keeps that, or leaves it as it writes, or converts the records first. */
-const layouts = ['former', 'mixed', 'converted'] as const;
+/** A case's records are given in the former layout. The store converts each key as it writes, or all of them first. */
+const layouts = ['former', 'converted'] as const;
 
 /** Plays a case in each layout, against a store of its own; the first difference, or nothing. */
 export async function playCommands(one: CommandCase): Promise<string | undefined> {
@@ -45,7 +45,6 @@ async function playIn(layout: (typeof layouts)[number], one: CommandCase): Promi
   const store = new TransactionStore({
     storage: createEngineRegionStorage(engine),
     runtime,
-    hasHistoryFamily: layout !== 'former',
   });
   const { given = [], steps } = one;
   await loadContent(engine, given);

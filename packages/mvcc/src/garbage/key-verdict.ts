@@ -17,8 +17,6 @@ export function foundVersion(at: bigint, record: Uint8Array, location: DeadVersi
 /** What keys are judged by, and who hears the outcome. */
 export interface Judging {
   readonly safePoint: bigint;
-  /** Whether keys of the former layout may be converted. */
-  readonly converts: boolean;
   readonly removal: Removal;
   /** Hears of what a later safe point makes garbage. */
   onLater(garbage: Garbage): void;
@@ -76,7 +74,7 @@ export class KeyVerdict {
 
   /** To be called after the key's last version. */
   end(): void {
-    const { converts, onLater, removal, safePoint: upTo } = this.#judging;
+    const { onLater, removal, safePoint: upTo } = this.#judging;
     const kept = this.#kept;
     const { oldestLater } = this;
     const versions = this.#withHead;
@@ -88,7 +86,7 @@ export class KeyVerdict {
     if (this.#hasGarbage || versions.length > 0) removal.keys += 1;
     if (this.#lastEntry !== undefined) onLater(this.#lastEntry);
     const newest = this.#newestLater ?? kept;
-    if (newest?.write.kind === 'put' && newest.location !== 'head' && (converts || this.#head?.form === 'bare'))
+    if (newest?.write.kind === 'put' && newest.location !== 'head')
       removal.promote(this.#key, newest.location === 'write');
   }
 

@@ -42,7 +42,6 @@ export class RegionCollection {
   readonly #order: CollectionOrder;
   readonly #counts: TransactionCounts;
   readonly #memory: LeaderMemory;
-  readonly #converts: boolean;
   readonly #readKeys = new Set<string>();
   #leavesWork = false;
   #isSpreading = false;
@@ -52,7 +51,6 @@ export class RegionCollection {
     this.#order = order;
     this.#counts = counts;
     this.#memory = region.steps.knowledge.memory(region.view());
-    this.#converts = region.steps.knowledge.features.allows('historyFamily');
   }
 
   /** Resolves with whether the region has no lock, and nothing to collect at a later safe point. */
@@ -126,7 +124,7 @@ export class RegionCollection {
     for (const { clusterKey, type } of entries)
       if (type === 'irregular' && !this.#readKeys.has(keyText(clusterKey))) keys.set(keyText(clusterKey), clusterKey);
     if (keys.size === 0) return;
-    const judging = { safePoint: this.#order.safePoint, converts: this.#converts, removal, onLater: () => {} };
+    const judging = { safePoint: this.#order.safePoint, removal, onLater: () => {} };
     await this.#region.read(async (snapshot) => {
       for (const clusterKey of keys.values()) {
         await collectKey(snapshot, clusterKey, judging);
@@ -142,17 +140,16 @@ export class RegionCollection {
   async #pass(): Promise<void> {
     const { bookmark, pace, safePoint } = this.#order;
     const { conversion, garbage } = this.#memory;
-    const { hits, latches, limits } = this.#region.steps;
+    const { hits, limits } = this.#region.steps;
     const { end, start } = transactionalRange(this.#region.view());
     const passesHeads = !conversion.isDone;
     let next = bookmark?.from !== undefined && compareKeys(bookmark.from, start) > 0 ? bookmark.from : start;
     // Nothing is known of the keys that are skipped.
     this.#leavesWork = next !== start;
-    let isConverted = this.#converts && next === start;
+    let isConverted = next === start;
     const pass = {
       safePoint,
       passesHeads,
-      converts: this.#converts,
       records: limits.recordsPerStretch,
       isListing: () => garbage.state === 'learning',
       onLeft: () => {
@@ -175,8 +172,6 @@ export class RegionCollection {
       return reached ?? end;
     };
     if (!passesHeads) hits.historyPasses += 1;
-    // A write that was decided before the new layout was allowed brings the former layout, and the pass has to meet it.
-    if (this.#converts && passesHeads) await latches.allReleased();
     if (isConverted) garbage.beginLearning();
     else garbage.forget();
     try {

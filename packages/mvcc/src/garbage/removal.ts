@@ -91,7 +91,7 @@ export class Removal {
       for (const cut of cuts) {
         const name = keyText(cut.key);
         const head = isCurrent ? heads.get(name) : undefined;
-        const versions = this.#versionsOf(cut.key, view, head === noHead ? undefined : head);
+        const versions = new KeyVersions(cut.key, view, {}, undefined, head === noHead ? undefined : head);
         const isLocked = () => scope.mayBeLocked(name) && view.get('lock', versions.clusterKey) !== undefined;
         applyCut(cut, versions, isLocked, changes);
       }
@@ -108,7 +108,7 @@ export class Removal {
     const promotions = this.#promotions.splice(0);
     const keys = promotions.map(({ key }) => key);
     const promote = (changes: RecordChanges, view: RegionView): void => {
-      for (const key of keys) this.#versionsOf(key, view).promote(changes);
+      for (const key of keys) new KeyVersions(key, view, {}).promote(changes);
     };
     try {
       await this.#region.change(keys, promote, true);
@@ -118,11 +118,6 @@ export class Removal {
       // A full disk refuses this, and needs the collection to go on.
       this.#mayPromote = false;
     }
-  }
-
-  #versionsOf(key: Uint8Array, view: RegionView, head?: Uint8Array): KeyVersions {
-    const hasHistoryFamily = this.#region.steps.knowledge.features.allows('historyFamily');
-    return new KeyVersions(key, view, { hasHistoryFamily }, undefined, head);
   }
 }
 

@@ -5,7 +5,6 @@
 // The record speaks of keys, so it holds for every version of the region. Without a key it says that the region has the former layout.
 // Saved tombstone runs in its place begin with a timestamp, which sorts before all transactional keys, and so reservation no converted key.
 import { compareKeys } from '@flotilla/region';
-import type { ClusterFeatures } from '../cluster-features.ts';
 import { transactionalRange } from '../records/key-walk.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
 import { type RegionRange, RegionRecord } from '../records/region-record.ts';
@@ -22,16 +21,14 @@ const nowhere = new Uint8Array(0);
 export class RegionConversion {
   readonly #region: RegionRange;
   readonly #end: Uint8Array;
-  readonly #features: ClusterFeatures;
   #upTo: Uint8Array | undefined;
   /** The record as it should be, while the region's data may have another. */
   #unconfirmed: RecordChange | undefined;
   #hasWritten = false;
 
-  constructor(view: RegionView, features: ClusterFeatures) {
+  constructor(view: RegionView) {
     this.#region = { startKey: view.startKey, endKey: view.endKey, version: view.version };
     this.#end = transactionalRange(view).end;
-    this.#features = features;
     this.#upTo = record.read(view).content;
     // A merged neighbour has its record where the converted keys end.
     while (this.#upTo?.length && !this.isDone) {
@@ -66,7 +63,7 @@ export class RegionConversion {
   /** To be called before a write is proposed. Adds the record to the write where that is needed. */
   noteProposed(view: RegionView, changes: RecordChanges): void {
     if (changes.needsPassOfHeads) this.noteFormerLayout();
-    if (!this.#hasWritten && this.#upTo === undefined && this.#features.allows('historyFamily')) {
+    if (!this.#hasWritten && this.#upTo === undefined) {
       const snapshot = view.snapshot?.();
       // After a failure the first collection passes the heads.
       if (snapshot !== undefined) this.#noteIfEmpty(snapshot).catch(() => {});
@@ -98,9 +95,7 @@ export class RegionConversion {
   }
 
   #set(upTo: Uint8Array): void {
-    // Converted keys prove that the family is allowed, also to a store that has not learned the cluster version yet.
-    const mayRecord = this.isDone || this.#features.allows('historyFamily');
     this.#upTo = upTo;
-    this.#unconfirmed = mayRecord ? record.changeTo(this.#region, upTo) : undefined;
+    this.#unconfirmed = record.changeTo(this.#region, upTo);
   }
 }

@@ -1,6 +1,5 @@
 import type { Logger, Runtime, Timers } from '@flotilla/runtime';
 import { laterOf, maxTimestamp } from '@flotilla/txn-format';
-import type { ClusterFeatures } from '../cluster-features.ts';
 import { ColumnBudget } from '../columns/column-budget.ts';
 import { RegionColumns } from '../columns/region-columns.ts';
 import { RecentChanges } from '../commits/recent-changes.ts';
@@ -63,7 +62,6 @@ interface Knowledge extends LeaderMemory {
 interface RegionKnowledgeOptions {
   /** Without a cluster there are no earlier leaders. */
   readonly time: ClusterTime | undefined;
-  readonly features: ClusterFeatures;
   readonly maxReadTs: MaxReadTimestamp;
   readonly latches: Latches;
   readonly runtime: Runtime;
@@ -82,7 +80,6 @@ const noKey = new Uint8Array(0);
  * elsewhere.
  */
 export class RegionKnowledge {
-  readonly features: ClusterFeatures;
   readonly columnBudget: ColumnBudget;
   readonly #time: ClusterTime | undefined;
   readonly #maxReadTs: MaxReadTimestamp;
@@ -94,8 +91,7 @@ export class RegionKnowledge {
   readonly #regions = new Map<number, Knowledge>();
   readonly #garbage = new Set<KnownGarbage>();
 
-  constructor({ features, hits, maxReadTs, latches, limits, runtime, time }: RegionKnowledgeOptions) {
-    this.features = features;
+  constructor({ hits, maxReadTs, latches, limits, runtime, time }: RegionKnowledgeOptions) {
     this.columnBudget = new ColumnBudget(limits.columnBytes, runtime);
     this.#latches = latches;
     this.#limits = limits;
@@ -192,7 +188,7 @@ export class RegionKnowledge {
 
   isClean(view: RegionView): boolean {
     const { conversion, isClean } = this.#of(view);
-    return isClean && (conversion.isDone || !this.features.allows('historyFamily'));
+    return isClean && conversion.isDone;
   }
 
   /** Takes the region for clean until it is written to, or the returned function is called. */
@@ -224,9 +220,7 @@ export class RegionKnowledge {
     known?.garbage.forget();
     known?.columns.close();
     const { isCurrent, safePoint } = readSafePoint(view);
-    const savedTombstones = isSame
-      ? known.savedTombstones
-      : new SavedTombstoneRuns(view, this.#latches, this.#limits, this.features);
+    const savedTombstones = isSame ? known.savedTombstones : new SavedTombstoneRuns(view, this.#latches, this.#limits);
     const fresh = {
       term,
       version,
@@ -238,7 +232,7 @@ export class RegionKnowledge {
       isOutdated: false,
       tombstones: new TombstoneRuns(this.#limits, this.#hits, savedTombstones.runs),
       savedTombstones,
-      conversion: new RegionConversion(view, this.features),
+      conversion: new RegionConversion(view),
       garbage: new KnownGarbage(this.#limits, this.#garbage),
       locked: new LockedKeys(rangeWithin(view, noKey, noKey), this.#latches, this.#limits, this.#hits),
       recent: new RecentChanges(this.#limits),
@@ -253,11 +247,7 @@ export class RegionKnowledge {
   async #learn(regionId: number, known: Knowledge): Promise<void> {
     const time = this.#time as ClusterTime;
     try {
-      const [timestamp, safePoint] = await Promise.all([
-        time.timestamp(),
-        time.safePoint(),
-        this.features.refresh('historyFamily'),
-      ]);
+      const [timestamp, safePoint] = await Promise.all([time.timestamp(), time.safePoint()]);
       this.#maxReadTs.raise(timestamp);
       known.safePoint = laterOf(known.safePoint, safePoint);
       known.began = timestamp;

@@ -4,7 +4,6 @@
 
 import { dataRange, type Engine, userKey } from '@flotilla/engine';
 import { isVersionKey, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
-import type { ClusterFeatures } from '../cluster-features.ts';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
@@ -29,15 +28,13 @@ export class SavedTombstoneRuns {
   readonly formerRuns: readonly TombstoneRun[] | undefined = [];
   readonly #region: RegionRange;
   readonly #latches: Latches;
-  readonly #features: ClusterFeatures;
   /** Whether the record could not be read. Other replicas may have it whole, so the next write empties it. */
   #isDamaged: boolean;
   readonly #limits: TransactionLimits;
   /** The record as it should be, while the region's data may have another. */
   #unconfirmed: RecordChange | undefined;
 
-  constructor(view: RegionView, latches: Latches, limits: TransactionLimits, features: ClusterFeatures) {
-    this.#features = features;
+  constructor(view: RegionView, latches: Latches, limits: TransactionLimits) {
     this.#region = { startKey: view.startKey, endKey: view.endKey, version: view.version };
     this.#latches = latches;
     this.#limits = limits;
@@ -66,7 +63,7 @@ export class SavedTombstoneRuns {
 
   /** Notes keys that may get a value or a lock by `changes`, and adds the record to those where that is needed. */
   cut(names: readonly string[], changes: RecordChanges): void {
-    if (this.#isDamaged && this.#features.allows('historyFamily')) this.#set([]);
+    if (this.#isDamaged) this.#set([]);
     if (this.runs.length > 0) this.#remove(names);
     if (this.#unconfirmed !== undefined) changes.list.push(this.#unconfirmed);
   }

@@ -60,7 +60,6 @@ export class ReplicaRecords {
       tombstones: new TombstoneRuns(limits, { ...hits }, savedRunsOf(view)),
       recorder: undefined,
       mayBeLocked: undefined,
-      hasHistoryFamily: true,
       isExpired: (key: Uint8Array, value: Uint8Array): boolean => {
         hasExpired ||= this.#mayHaveExpired(key, value);
         return false;
@@ -109,7 +108,6 @@ export class ReplicaRecords {
 /** A read asks for no transaction's fate, and writes no head. */
 function historiesOf({ limits }: Store): Histories {
   return {
-    hasHistoryFamily: false,
     isConverted: false,
     maxWalkedVersions: limits.walkedVersions,
     mayBeLocked: () => true,

@@ -20,7 +20,6 @@ export interface PushdownTask {
   readonly limits: TransactionLimits;
   readonly mostExpired: number;
   readonly expiredUpToMs: number;
-  readonly hasHistoryFamily: boolean;
   readonly runs: readonly TombstoneRun[];
   /** The names of the keys that might be locked; `undefined` for all. A later lock commits after the pushdown scan's timestamp. */
   readonly locked: readonly string[] | undefined;
@@ -43,11 +42,11 @@ export async function runPushdownTask(
   clock: Clock,
   slice?: TimeSlice,
 ): Promise<PushdownResult> {
-  const { expiredUpToMs, hasHistoryFamily, limits, mostExpired, order, region, request } = task;
+  const { expiredUpToMs, limits, mostExpired, order, region, request } = task;
   const found = { expired: [] as Uint8Array[], runs: [] as TombstoneRun[], keys: 0, bytes: 0 };
   const locked = task.locked && new Set(task.locked);
   const help: ScanHelp = {
-    ...{ clock, limits, hasHistoryFamily, mostExpired },
+    ...{ clock, limits, mostExpired },
     tombstones: new TombstoneRuns(limits, createShortcutHits(), task.runs),
     recorder: { minKeys: limits.minKeysPerDeadRange, add: (run) => void found.runs.push(run), end: () => {} },
     mayBeLocked: locked && ((key) => locked.size > 0 && locked.has(keyText(key))),

@@ -192,7 +192,6 @@ function taskOf(
     limits: isOnThread ? { ...limits, ...threadLimits } : limits,
     mostExpired: limits.keysPerScan,
     expiredUpToMs,
-    hasHistoryFamily: steps.knowledge.features.allows('historyFamily'),
     runs: tombstones.within(from, to),
     locked: locked.names()?.filter((name) => from <= name && name < to),
   };

@@ -12,8 +12,6 @@ const bulkyRecordBytes = 256;
 
 /** What a store knows about where versions lie. */
 export interface VersionLocations {
-  /** Whether every store can read heads that are no pointers. */
-  readonly hasHistoryFamily: boolean;
   /** The write record of a known key's newest commit, if the store has that in memory. */
   knownWrite?(known: KnownKey): Uint8Array | undefined;
 }
@@ -93,7 +91,7 @@ export class KeyVersions {
     if (kind === 'delete' && this.isBulky) this.deleteHead(changes);
     const replaced = this.#form === 'full' ? this.#leaveHead(changes) : undefined;
     const fitsHead = kind === 'put' || (kind === 'delete' && replaced !== undefined && kindOf(replaced) === 'put');
-    if (fitsHead && !replacesRollback && this.#mayBeFull) {
+    if (fitsHead && !replacesRollback) {
       const { clusterKey } = this;
       this.#form = 'full';
       if (replaced !== undefined) {
@@ -152,7 +150,7 @@ export class KeyVersions {
   /** Moves the newest version into the head if it is a put. This converts a key of the former layout. */
   promote(changes: RecordChanges): void {
     const { commit } = this.newest;
-    const record = this.#form !== 'full' && this.#mayBeFull && commit > 0n ? this.recordAt(commit) : undefined;
+    const record = this.#form !== 'full' && commit > 0n ? this.recordAt(commit) : undefined;
     if (record === undefined || kindOf(record) !== 'put') return;
     const key = versionKeyOf(this.clusterKey, commit);
     changes.delete(this.#familyOf(key), key);
@@ -171,10 +169,6 @@ export class KeyVersions {
     changes.delete('write', this.clusterKey);
   }
 
-  get #mayBeFull(): boolean {
-    return this.#form !== 'pointer' || this.#locations.hasHistoryFamily;
-  }
-
   #readHead(bytes = this.#reader.get('write', this.clusterKey)): Newest {
     const head = decodeHead(bytes);
     this.#newestRecord = this.loadedRecord = head.write;
@@ -186,7 +180,7 @@ export class KeyVersions {
   #begin(newest: Newest, form: HeadForm): void {
     const isEmpty = form === 'pointer' && newest.commit === 0n && newest.rollback === 0n;
     this.#newest = newest;
-    this.#form = isEmpty && this.#locations.hasHistoryFamily ? 'bare' : form;
+    this.#form = isEmpty ? 'bare' : form;
   }
 
   /** Moves the head's version to the history, and returns its record. */

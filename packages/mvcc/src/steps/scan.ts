@@ -23,8 +23,6 @@ export interface ScanHelp {
   readonly tombstones: TombstoneRuns;
   readonly recorder: RunRecorder | undefined;
   readonly mayBeLocked: ((key: Uint8Array) => boolean) | undefined;
-  /** Whether most keys are expected to have one record in the write family. */
-  readonly hasHistoryFamily: boolean;
   /** Whether an entry of a collection is left out because it has expired. */
   readonly isExpired: (key: Uint8Array, value: Uint8Array) => boolean;
   /** The scan stops after so many expired entries, whose expiries have to be committed before it is answered. */
@@ -152,13 +150,13 @@ function takeUpTo(walk: LiveWalk, count: number): WalkedKey[] {
 function walkOf(
   snapshot: RecordSnapshot,
   { endKey, limit, reverse, startKey, version }: kvrpcpb.ScanRequest,
-  { hasHistoryFamily, limits, mayBeLocked, recorder, tombstones }: ScanHelp,
+  { limits, mayBeLocked, recorder, tombstones }: ScanHelp,
 ): LiveWalk {
   return new LiveWalk(snapshot, {
     startKey,
     endKey,
     isReverse: reverse,
-    pagePairs: Math.min(limits.firstPageRecords, hasHistoryFamily ? limit + 1 : limit * 3 + 2),
+    pagePairs: Math.min(limits.firstPageRecords, limit + 1),
     pageBytes: limits.pageBytes,
     version,
     deletedAt: version,

@@ -71,8 +71,6 @@ export interface TestClusterOptions {
   readonly transactionLimits?: Partial<TransactionLimits> | undefined;
   /** Other limits of the stores' admission than the defaults. */
   readonly admissionRules?: AdmissionRules | undefined;
-  /** Until this time of the world, stores write transactions' keys in the former layout, as in a cluster that is being upgraded. */
-  readonly formerLayoutUntilMs?: number | undefined;
   /** Where clients take their fast path; `connected` unless given. */
   readonly fastPath?: FastPath | undefined;
   /** The calls that a client runs at a time, unless it is told otherwise; as in the product unless given. */
@@ -130,10 +128,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #syncMs: TestClusterOptions['syncMs'];
   readonly #machines: readonly RegionMachineKind[];
   readonly #marksDatabases: boolean;
-  readonly #limits: Pick<
-    TestClusterOptions,
-    'engineLimits' | 'transactionLimits' | 'admissionRules' | 'formerLayoutUntilMs'
-  >;
+  readonly #limits: Pick<TestClusterOptions, 'engineLimits' | 'transactionLimits' | 'admissionRules'>;
   /** For each running store, what ends its place in the tallies. */
   readonly #tallied = new Map<TestNode, readonly (() => void)[]>();
   /** The thread of each running store. */
@@ -263,7 +258,6 @@ export class TestCluster implements AsyncDisposable {
     this.#threads.set(node, thread);
     run.onWork = (weight) => thread.spend(weight * (node.requestMs ?? 0));
     const runtime = { ...withClockRate(node.runtime, () => node.clockRate), logger: node.logger };
-    const untilMs = this.#limits.formerLayoutUntilMs;
     // A replica that is cut off from its leader gets no watermark either.
     const isCut = (to: number, path: string): boolean =>
       path === flotillapb.Transactions.kvWatermark.path &&
@@ -274,7 +268,6 @@ export class TestCluster implements AsyncDisposable {
       schedulerClient: node.schedulerLink,
       runtime,
       channels: new InProcessChannels({ ...this.#linksOf(node.runtime), isCut }),
-      hasHistoryFamily: untilMs === undefined ? undefined : async () => this.world.nowMs >= untilMs,
       limits: this.#limits.transactionLimits,
       sweeps: this.#sweepsExpiredKeys,
     });

@@ -12,7 +12,7 @@ import { LockArbiter } from './lock-arbiter.ts';
 
 /** The dependencies of serving a store's transactions. */
 export interface OpenTransactionStoreOptions
-  extends Pick<TransactionStoreOptions, 'defaultLifetimeMs' | 'hasHistoryFamily' | 'limits' | 'pushdownWorker'> {
+  extends Pick<TransactionStoreOptions, 'defaultLifetimeMs' | 'limits' | 'pushdownWorker'> {
   readonly store: Required<RaftStoreHandle> & Partial<Pick<RaftStore, 'regionChanges' | 'replicaView'>>;
   /** Whether expired entries of collections are removed in the background; true unless given. Reads never return them. */
   readonly sweeps?: boolean | undefined;
@@ -37,7 +37,6 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
     arbiter: new LockArbiter({ channels, runtime, schedulerClient }, timestamps),
     watermarks: new LeaderWatermarks({ channels, runtime, schedulerClient }),
     defaultLifetimeMs: options.defaultLifetimeMs,
-    hasHistoryFamily: options.hasHistoryFamily,
     kvEngine: options.kvEngine,
     limits,
     pushdownWorker: options.pushdownWorker,

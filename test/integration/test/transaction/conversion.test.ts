@@ -1,3 +1,4 @@
+import type { BackupPage } from '@flotilla/client';
 import { headerOf, mergeCommand, TestCluster, type TestClusterOptions } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
@@ -6,12 +7,16 @@ import { clientOf } from './text-client.ts';
 async function start(nodes: number, options: TestClusterOptions = {}) {
   const cluster = await TestCluster.start(nodes, options);
   const db = clientOf(cluster, 'client');
+  const { raw } = cluster.createClient('records', { keyPrefix: '' });
   const historyPasses = () => cluster.shortcuts.sums['historyPasses'] ?? 0;
   const regions = () => cluster.scheduler.regions().map(({ region }) => region);
   return {
     cluster,
     db,
-    raw: cluster.createClient('records', { keyPrefix: '' }).raw,
+    raw,
+    /** As the command of release 0.9 does it, which leaves the former layout. */
+    restore: ({ columnFamily, pairs }: BackupPage) =>
+      cluster.run(raw.putMany(pairs, { areRecords: true, columnFamily })),
     async put(...keys: string[]) {
       for (const key of keys) await cluster.run(db.transaction(async (tx) => tx.put(key, 'v')));
     },
@@ -39,6 +44,13 @@ async function start(nodes: number, options: TestClusterOptions = {}) {
   };
 }
 
+async function backupOf(...keys: string[]): Promise<BackupPage> {
+  await using source = await start(1);
+  await source.put(...keys);
+  const cut = await source.cluster.run(source.raw.takeCut());
+  return (await source.cluster.run(cut.pages()[Symbol.asyncIterator]().next())).value;
+}
+
 test('a new database never passes its heads, after splits, starts and elections', async () => {
   await using one = await start(3);
   await one.put('a', 'm', 'z');
@@ -50,24 +62,19 @@ test('a new database never passes its heads, after splits, starts and elections'
 });
 
 test('regions that were converted one by one stay so when they merge', async () => {
-  await using one = await start(1, { formerLayoutUntilMs: 20_000 });
-  await one.put('a', 'z');
+  await using one = await start(1);
+  await one.restore(await backupOf('a', 'z'));
   await one.split('m');
-  await one.cluster.sleep(20_000);
   expect([await one.collect(), await one.collect()]).toEqual([0, 0]);
   await one.merge();
   expect(await one.collect()).toBe(1);
 });
 
 test('restored keys are converted, although their region was split from a converted one', async () => {
-  await using source = await start(1);
-  await source.put('p', 'z');
-  const cut = await source.cluster.run(source.raw.takeCut());
-  const { value: page } = await source.cluster.run(cut.pages()[Symbol.asyncIterator]().next());
   await using target = await start(1);
   await target.collect();
   await target.split('m');
-  await target.cluster.run(target.raw.putMany(page.pairs, { areRecords: true, columnFamily: page.columnFamily }));
+  await target.restore(await backupOf('p', 'z'));
   await target.split('s');
   await target.restart();
   expect(await target.collect()).toBe(1);
