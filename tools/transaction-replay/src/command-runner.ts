@@ -12,7 +12,8 @@ type Call = (store: TransactionStore, fields: Record<string, unknown>) => Promis
 /** The calls of a store by the names that cases have for them. */
 const calls: Readonly<Record<string, Call>> = {
   KvGet: (store, fields) => store.get(kvrpcpb.GetRequest.create(fields)),
-  KvScan: (store, fields) => store.scan(kvrpcpb.ScanRequest.create(fields)),
+  // The cases have TinyKV's answer, which does not say whether it is the last.
+  KvScan: async (store, fields) => ({ ...(await store.scan(kvrpcpb.ScanRequest.create(fields))), isLast: undefined }),
   KvPrewrite: (store, fields) => store.prewrite(kvrpcpb.PrewriteRequest.create(fields)),
   KvCommit: (store, fields) => store.commit(kvrpcpb.CommitRequest.create(fields)),
   KvBatchRollback: (store, fields) => store.batchRollback(kvrpcpb.BatchRollbackRequest.create(fields)),
