@@ -139,7 +139,14 @@ export class BestRows {
   #compare(left: SortedRow, right: SortedRow): number {
     const signs = this.#signs;
     for (let at = 0; at < signs.length; at += 1) {
-      const order = compareValues(left.fields[at], right.fields[at]);
+      const one = left.fields[at];
+      const other = right.fields[at];
+      // A field that rises with the keys, mostly a number, sends each row through all levels of the heap. No field is NaN.
+      if (typeof one === 'number' && typeof other === 'number') {
+        if (one !== other) return one < other ? -(signs[at] as number) : (signs[at] as number);
+        continue;
+      }
+      const order = compareValues(one, other);
       if (order !== 0) return order * (signs[at] as number);
     }
     return left.key === right.key ? 0 : left.key < right.key ? -this.#keySign : this.#keySign;
