@@ -73,14 +73,16 @@ export async function compileExamples(
 }
 
 /** Runs an example that is compiled in `project`, with the cluster at `address` in the place of the manual's. Resolves with what it prints. */
-export async function runExample(project: string, name: string, address: string): Promise<string> {
-  const [source, output] = [join(project, folderOf(name)), join(project, 'out', folderOf(name))];
-  const code = await readFile(
-    pastedAsItIs.test(name) ? join(source, 'program.ts') : join(output, 'program.js'),
-    'utf8',
-  );
-  const program = join(output, 'hello.mjs');
+export async function runExample(
+  project: string,
+  name: string,
+  address: string,
+  output: 'stdout' | 'stderr' = 'stdout',
+): Promise<string> {
+  const [source, out] = [join(project, folderOf(name)), join(project, 'out', folderOf(name))];
+  const code = await readFile(pastedAsItIs.test(name) ? join(source, 'program.ts') : join(out, 'program.js'), 'utf8');
+  const program = join(out, 'hello.mjs');
   await writeFile(program, code.replaceAll('127.0.0.1:7400', address));
-  const { stdout } = await promisify(execFile)(process.execPath, [program], { cwd: source });
-  return stripVTControlCharacters(stdout);
+  const printed = await promisify(execFile)(process.execPath, [program], { cwd: source });
+  return stripVTControlCharacters(printed[output]);
 }

@@ -42,11 +42,14 @@ describe.runIf(isInHistory)('the examples of the 0.9 manual', { timeout: 600_000
     expect(printed).toEqual(outputs);
   });
 
-  for (const { example, inChangelog } of explainedChanges) {
+  for (const { example, inChangelog, warning } of explainedChanges) {
     test(`${example} fails loudly without its step, which the changelog explains`, async () => {
       expect(await readFile(new URL('../../../CHANGELOG.md', import.meta.url), 'utf8')).toContain(inChangelog);
       const { complaints, project } = await compiled([[example, examples.get(example)!]]);
-      if (complaints === '') await expect(runExample(project, example, cluster.schedulerAddress)).rejects.toThrow();
+      if (complaints !== '') return;
+      const errors = runExample(project, example, cluster.schedulerAddress, 'stderr');
+      if (warning === undefined) await expect(errors).rejects.toThrow();
+      else expect(await errors).toContain(warning);
     });
   }
 });
