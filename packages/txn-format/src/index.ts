@@ -112,6 +112,7 @@ export { mayMeanAbsence, packPatches, patchStored, type SentPatch, unpackPatches
 export { queueCollectionPrefix } from './queue-name.ts';
 export { maxBatchGets, maxBatchScans } from './read-batch.ts';
 export { type NamedRange, type ReservationPlace, ReservationQueue, type ReservedKeys } from './reservation-queue.ts';
+export { RowWorkError } from './row-work-error.ts';
 export {
   type BestRows,
   type Ordering,
@@ -135,7 +136,7 @@ export {
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';
 export { PushdownSelection, type RowOrder } from './rows/pushdown-selection.ts';
 export { type RowCondition, rowConditionOf, rowFieldsReaderOf } from './rows/row-condition.ts';
-export { RowWorkError, rowWorkLimits } from './rows/row-work.ts';
+export { rowWorkLimits } from './rows/row-work.ts';
 export { type GroupOrder, type GroupTotals, groupReaderOf, Totals } from './rows/totals.ts';
 export {
   countOnly,

@@ -2,12 +2,13 @@
 import { keyText } from '@flotilla/region';
 import type { Steps } from '@flotilla/runtime';
 import { also, count, flag, list, optional, type RecordRule, record, text } from '../record-rules.ts';
+import { RowWorkError } from '../row-work-error.ts';
 import type { Field } from '../values/field.ts';
 import { compareValues } from '../values/order.ts';
 import { cellOf, cellRule, fieldOf, sizeOfField } from './field-column.ts';
 import { LeastItems } from './least-items.ts';
 import type { FieldReaders } from './matcher.ts';
-import { pathRule, RowWorkError, rowWorkLimits } from './row-work.ts';
+import { pathRule, rowWorkLimits } from './row-work.ts';
 
 /** A field by which entries are sorted. */
 export interface SortField {

@@ -1,6 +1,7 @@
 // The day on which a time falls in a named zone.
+
+import { RowWorkError } from '../row-work-error.ts';
 import { hasOrdinaryYear, isLowNumber, timeOfField } from '../values/time.ts';
-import { RowWorkError } from './row-work.ts';
 
 const dayMs = 86_400_000;
 const firstDayMs = Date.parse('0000-01-01T00:00Z');

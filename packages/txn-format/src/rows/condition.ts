@@ -1,9 +1,10 @@
 // A condition on the value of an entry, as data. It travels as the JSON of these objects, with fields as `values/field.ts` writes them.
 import { types } from 'node:util';
 import { also, list, valid } from '../record-rules.ts';
+import { RowWorkError } from '../row-work-error.ts';
 import { type Field, fieldAsJson, fieldRule } from '../values/field.ts';
 import type { Comparable } from '../values/kind.ts';
-import { decodedJson, encodedJson, pathRule, RowWorkError, rowWorkLimits } from './row-work.ts';
+import { decodedJson, encodedJson, pathRule, rowWorkLimits } from './row-work.ts';
 
 /** An empty path stands for the value itself. Inside `has`, paths begin at an element. `record` holds for an object that meets `of`. */
 export type Condition =

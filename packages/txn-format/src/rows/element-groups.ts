@@ -4,8 +4,10 @@
 // Paths that lead through the same array see the same element: with `lines.sku`, the sum of `lines.cents` is that of the product's lines.
 //
 // Invariant: a group gets each field of the entry at most once, however many choices lead to that group.
+
+import { RowWorkError } from '../row-work-error.ts';
 import { fieldAt, isList, isPosition, namesOf, pathOf, propertyOf } from '../values/path.ts';
-import { RowWorkError, rowWorkLimits } from './row-work.ts';
+import { rowWorkLimits } from './row-work.ts';
 
 /** A path as its names, and for each number of names the path that leads so far. */
 interface Way {

@@ -1,10 +1,10 @@
 // Many fields in JSON. Null, strings, booleans and finite numbers stand for themselves, so that a column of them costs hardly more than `JSON.parse`.
 import { types } from 'node:util';
 import type { RecordRule } from '../record-rules.ts';
+import { RowWorkError } from '../row-work-error.ts';
 import { keptTemporalNameOf } from '../temporal-classes.ts';
 import { type Field, fieldAsJson, fieldRule } from '../values/field.ts';
 import { isComparable } from '../values/kind.ts';
-import { RowWorkError } from './row-work.ts';
 
 /** Null for what has no kind. There is one zero. @throws {RowWorkError} for a Duration, which a program would expect to sort. */
 export function fieldOf(found: unknown): Field {

@@ -1,13 +1,13 @@
 // Whether a value meets a condition. Clients and stores decide that with the same functions.
 // A test throws a `RowWorkError` for a field that it cannot judge, since `not` would turn a silent miss into a match.
 import { contentStartOf } from '../entry-value.ts';
+import { RowWorkError } from '../row-work-error.ts';
 import { keptTemporalNameOf } from '../temporal-classes.ts';
 import { comparisonWith, equalityWith } from '../values/comparison.ts';
 import { comparedContent } from '../values/content.ts';
 import { fieldAt, isRecord, namesOf } from '../values/path.ts';
 import { isLowNumber, leastTimeNumber, lowNumberReason, timeOfField } from '../values/time.ts';
 import type { Condition } from './condition.ts';
-import { RowWorkError } from './row-work.ts';
 
 type Test<Row = unknown> = (row: Row) => boolean;
 

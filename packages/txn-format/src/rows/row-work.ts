@@ -4,8 +4,6 @@ import { also, type RecordRule, text } from '../record-rules.ts';
 import { RowWorkError } from '../row-work-error.ts';
 import { isFieldPath, maxPathLength } from '../values/path.ts';
 
-export { RowWorkError };
-
 /** The limits of conditions and totals. */
 export const rowWorkLimits = {
   conditionBytes: 256 * 1024,

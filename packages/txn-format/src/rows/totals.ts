@@ -3,6 +3,7 @@ import { reservedStart } from '@flotilla/region';
 import { runSteps, type Steps } from '@flotilla/runtime';
 import { contentStartOf } from '../entry-value.ts';
 import { count } from '../record-rules.ts';
+import { RowWorkError } from '../row-work-error.ts';
 import { shownTransactionalKey } from '../shown-key.ts';
 import { tuplePartsFrom } from '../tuple-part.ts';
 import { comparedContent } from '../values/content.ts';
@@ -18,15 +19,7 @@ import { cellOf, cellRule, fieldOf } from './field-column.ts';
 import { ExtremeColumn, GroupSlots, SumColumn } from './group-columns.ts';
 import { LeastItems } from './least-items.ts';
 import { valueMatcherOf, valueReaders } from './matcher.ts';
-import {
-  asRowWorkError,
-  decodedJson,
-  itemsPerStep,
-  jsonOfList,
-  RowWorkError,
-  rowWorkLimits,
-  withinSize,
-} from './row-work.ts';
+import { asRowWorkError, decodedJson, itemsPerStep, jsonOfList, rowWorkLimits, withinSize } from './row-work.ts';
 import type { Grouping, TotalsSpec } from './totals-spec.ts';
 
 /** The totals of one group, in the order of the specification's lists. Null stands for what no entry has. */
