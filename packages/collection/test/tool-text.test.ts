@@ -71,7 +71,12 @@ test.each([
 
 test('conditions select by the short form and by the notation of the library', () => {
   const day = '2024-05-01T12:00:00.000Z';
-  const values = [{ n: 1, at: new Date(day), tags: ['x'] }, { n: '1', at: day }, { n: 3, at: new Date(0) }, { at: 5e11 }];
+  const values = [
+    { n: 1, at: new Date(day), tags: ['x'] },
+    { n: '1', at: day },
+    { n: 3, at: new Date(0) },
+    { at: 5e11 },
+  ];
   const selected = (...texts: string[]) => {
     const shape = { decode: () => undefined, hasJsonValues: false, hasOwnCodec: false };
     const matches = valueMatcherOf(conditionIn(shape, { where: whereOfTexts(texts) })!);

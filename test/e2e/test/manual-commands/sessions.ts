@@ -20,6 +20,7 @@ export const notRun: Readonly<Record<string, string>> = {
   'npm run bench --': 'It builds the checkout and takes minutes. The benchmarks have tests of their own.',
   'npm init': 'It only makes the project into which the package is installed.',
   'npm config': 'It belongs to the installation from a repository, which `npm run test:install` makes.',
+  'npm ci': 'It belongs to the installation from a repository, and needs a registry.',
   'npm install': 'It needs a registry. The setup of these tests installs the package from its tarball.',
   'export PATH=': 'The shell of each session begins with this path.',
   'npm pack': 'The setup of these tests runs it.',
