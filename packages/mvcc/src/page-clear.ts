@@ -18,10 +18,10 @@ import {
   type IndexRows,
   indexedEntry,
   matcherOf,
+  maxTimestamp,
   type Row,
   RowWorkError,
   unmarkedVersion,
-  valueMatcherOf,
 } from '@flotilla/txn-format';
 import { type Page, type PageEntry, removeEntries, rowBytesPerPage } from './entries/page-step.ts';
 import { bytesOfRemoval } from './entries/step-rows.ts';
@@ -76,7 +76,12 @@ export async function clearPage(request: Request, parts: ClearParts): Promise<Re
     if (leavesAll) return create({ left: keys.map((key) => kvrpcpb.KvPair.create({ key })) });
     const entries = distinctKeys(keys).map((key) => entryOf(key));
     await heads.lookUp(entries);
-    const judge = namedJudge(request, indexes ?? [], condition, steps);
+    const judge = namedJudge(
+      request,
+      indexes ?? [],
+      condition && (await verdictsOf(condition, request, entries, steps)),
+      steps,
+    );
     return await removeAll(steps, { request, heads, indexes, judge }, entries, noKey);
   }
   const limit = steps.limits.clearedPerRequest;
@@ -112,17 +117,24 @@ function refusalFor(error: unknown, place = ''): Response {
   return create({ regionError: errorpb.Error.create({ message: place + error.message, invalidRequest }) });
 }
 
-/** A test that returns `undefined` for a value that the condition refuses, since neither a scan nor a step may throw. */
-function catching<Value>(test: (value: Value) => boolean, onRefusal?: (error: RowWorkError) => void) {
-  return (value: Value): boolean | undefined => {
+/** The test of a stored value, for which `prepare` comes first. It returns `undefined` for a value that the condition refuses, since a scan may not throw. */
+function pacedTestOf(
+  condition: Condition,
+  { limits, runtime }: RegionSteps,
+  onRefusal?: (error: RowWorkError) => void,
+) {
+  const paced = new PacedCondition(condition, new TimeSlice(runtime, limits.cachedSliceMs));
+  const atOnce = matcherOf(condition);
+  const matches = (value: Uint8Array): boolean | undefined => {
     try {
-      return test(value);
+      return paced.verdict() ?? atOnce(value);
     } catch (error) {
       if (!(error instanceof RowWorkError)) throw error;
       onRefusal?.(error);
       return undefined;
     }
   };
+  return { matches, prepare: (key: Uint8Array, value: Uint8Array) => paced.prepare(key, value) };
 }
 
 function entryOf(key: Uint8Array): PageEntry {
@@ -134,22 +146,20 @@ function selectionOf(
   condition: Condition | undefined,
   heads: PageHeads | undefined,
   entries: PageEntry[],
-  { limits, runtime }: RegionSteps,
+  steps: RegionSteps,
   onRefusal: (error: RowWorkError) => void,
 ): Selection {
-  const paced = condition && new PacedCondition(condition, new TimeSlice(runtime, limits.cachedSliceMs));
-  const atOnce = condition && matcherOf(condition);
-  const matches = atOnce && catching((value: Uint8Array) => paced?.verdict() ?? atOnce(value), onRefusal);
+  const test = condition && pacedTestOf(condition, steps, onRefusal);
   let head: Uint8Array | undefined;
   entries.length = 0;
   return {
-    needsValues: matches !== undefined,
+    needsValues: test !== undefined,
     notePassed(found) {
       head = found.head;
     },
-    prepare: (key, value) => paced?.prepare(key, value),
+    prepare: (key, value) => test?.prepare(key, value),
     takes(key, value) {
-      if (matches?.(value) === false) return false;
+      if (test?.matches(value) === false) return false;
       if (heads === undefined) return true;
       const entry = entryOf(key);
       entries.push(entry);
@@ -187,22 +197,46 @@ async function ownIndexes(
 function namedJudge(
   { named, version }: Request,
   indexes: readonly IndexRows[],
-  condition: Condition | undefined,
+  verdicts: Verdicts | undefined,
   steps: RegionSteps,
 ): Page['judge'] {
   const { rowsEnd, rowsStart } = named as kvrpcpb.IndexedKeys;
   const rows = indexes.find(({ prefix }) => compareKeys(rowsStart.subarray(0, prefix.length), prefix) === 0);
-  const matches = condition && catching(valueMatcherOf(condition));
   const isWithin = ({ key }: { readonly key: Uint8Array }) =>
     compareKeys(key, rowsStart) >= 0 && compareKeys(key, rowsEnd) < 0;
   return (records, put) => {
     const value = records.valueOf(put.write);
     if (rows === undefined || put.at > version || steps.hasExpired(value)) return 'transaction';
-    const entry = indexedEntry({ key: records.key, value });
-    const meets = matches === undefined || matches(entry.value);
+    const meets = verdicts === undefined || verdicts.get(`${put.at} ${records.name}`);
     if (meets === false) return 'keep';
-    return meets === true && rows.rowsOf(entry).some(isWithin) ? 'delete' : 'transaction';
+    const isFound = meets === true && rows.rowsOf(indexedEntry({ key: records.key, value })).some(isWithin);
+    return isFound ? 'delete' : 'transaction';
   };
+}
+
+/** Whether versions of entries meet a condition, by their commit and their key's `keyText`. One that could not be read or judged has no verdict. */
+type Verdicts = ReadonlyMap<string, boolean | undefined>;
+
+/** Judges the entries before their step, since a step cannot let other work run. */
+async function verdictsOf(
+  condition: Condition,
+  request: Request,
+  entries: readonly PageEntry[],
+  steps: RegionSteps,
+): Promise<Verdicts> {
+  const { prepare, matches } = pacedTestOf(condition, steps);
+  const verdicts = new Map<string, boolean | undefined>();
+  for (const { key, name } of entries) {
+    const view = steps.storage.view(contextOf(request));
+    if (view.type === 'refused') break;
+    const records = steps.scopeOf(view.value).records(key, name);
+    const put = records.newestDataUpTo(maxTimestamp);
+    if (put?.write.kind !== 'put') continue;
+    const value = records.valueOf(put.write);
+    await prepare(key, value);
+    verdicts.set(`${put.at} ${name}`, matches(value));
+  }
+  return verdicts;
 }
 
 /** Takes as many steps as the rows need, while there is time. `resumeKey` holds once all entries are decided. */

@@ -2,10 +2,10 @@
 import { dataRange } from '@flotilla/engine';
 import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
-import { createSeededRandom } from '@flotilla/runtime';
+import { createSeededRandom, TimeSlice } from '@flotilla/runtime';
 import { ProtocolClient, TestCluster, type TestNode, userOf } from '@flotilla/test-harness';
 import { allOf, anyOf, clusterKeyOf } from '@flotilla/transaction';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { intercepting, losingFirstAnswer } from './faulty-channels.ts';
 
 interface Note {
@@ -261,3 +261,13 @@ test.each(['one region', 'two regions'])(
     expect(await cluster.run(notes.by('team').count())).toBe(0);
   },
 );
+
+test('a clear by an index lets other work run between the entries that its condition judges', async () => {
+  await using cluster = await TestCluster.start(1, { transactionLimits: { cachedSliceMs: 0 } });
+  const notes = cluster.createTransactionClient('client').collection<Note>('notes');
+  await cluster.run(notes.createIndex('team', { on: 'team' }));
+  await cluster.run(notes.batch(puts(60)));
+  using pause = vi.spyOn(TimeSlice.prototype, 'pause');
+  expect(await cluster.run(notes.by('team').clear({ equals: 0, where: { email: anyOf('e3', 'e4', 'e6') } }))).toBe(2);
+  expect(pause.mock.calls.length).toBeGreaterThanOrEqual(20);
+});
