@@ -26,7 +26,7 @@ export async function openAlone(
   const { localStore, schedulerClient, sessions } = local;
   const runtime = createSystemRuntime({ logger: silentLogger, clientName: options.name });
   const reach = { runtime, schedulerClient, localStore };
-  await refuseUnsetArchive(options, reach, local.close);
+  await refuseUnsetArchive(options, reach, () => local.close());
   await local.beginServing();
   const database = databaseOver(reach, {
     timeoutMs,
