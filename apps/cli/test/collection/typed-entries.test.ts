@@ -277,6 +277,7 @@ test('times and whole numbers are compared as they are stored', async () => {
     expect(await count(`--where ${path}<2024-06-01`)).toBe(1);
     expect(await count(`--by ${path} --gte 2024-06-01`)).toBe(2);
     expect(await count(`--by ${path} --gt 2024-06-01`)).toBe(1);
+    expect(await count(`--by ${path} --gte ${Date.parse('2024-06-02')}`)).toBe(1);
     expect(await count(`--by ${path} --equals 2024-05-01T14:00+02:00`)).toBe(1);
   }
   expect([await count('--where big>1'), await count('--by big --gt 1')]).toEqual([1, 1]);

@@ -1,7 +1,15 @@
 // A typed day may stand for a Date or a string, and typed digits for a number, a bigint or a string. A range of an index has bounds of one type, so
 // the entries at both ends of the index decide.
 
-import { decodedContent, fieldAt, type KeptTemporalName, kindOf, namesOf, tuplePartsOf } from '@flotilla/txn-format';
+import {
+  decodedContent,
+  fieldAt,
+  type KeptTemporalName,
+  kindOf,
+  namesOf,
+  timeOfField,
+  tuplePartsOf,
+} from '@flotilla/txn-format';
 import { fieldsOfTexts } from '../indexes/field-text.ts';
 import type { IndexInfo, IndexPart } from '../indexes/index-calls.ts';
 import { temporalOf } from '../temporal-parts.ts';
@@ -34,6 +42,8 @@ export async function boundOfTexts(
     if (stored.length === 0) return field;
     if (/^-?\d+$/.test(text) && stored.every((one) => typeof one === 'bigint')) return BigInt(text);
     const isPlainWord = typeof field === 'number' || typeof field === 'boolean';
+    // Unix milliseconds match the strings of times, as they do in a condition.
+    if (typeof field === 'number' && [field, ...stored].every(timeOfField)) return field;
     if (isPlainWord && stored.every((one) => typeof one === 'string')) return text;
     const temporalName = temporalNamesByKind.get(kindOf(stored[0]));
     if (temporalName !== undefined && field === text && stored.every((one) => kindOf(one) === kindOf(stored[0]))) {
