@@ -10,6 +10,7 @@ import {
   type deleteEntry,
   type EntryChange,
   incrementing,
+  throwAsRefusal,
   type Updated,
   updating,
   valueIfAbsent,
@@ -274,7 +275,8 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   #put(key: Key, value: Input, options: ExpiryOptions | undefined, isNew: boolean): void {
     const storedKey = this.#writableKey('put', key);
     const stored = this.#shape.storedValue(value, expiryOfWrite('put', options));
-    const written = isNew ? andThen(stored, valueIfAbsent) : stored;
+    const checked = types.isPromise(stored) ? stored.catch(throwAsRefusal) : stored;
+    const written = isNew ? andThen(checked, valueIfAbsent) : checked;
     // A transaction that has ended refuses the write, and nobody waits for its value.
     if (types.isPromise(written)) written.catch(() => {});
     this.#noteValue?.();

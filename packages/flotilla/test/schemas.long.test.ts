@@ -156,6 +156,35 @@ describe.each(Object.entries(writes))('%s', (_, write) => {
     expect(await items.get('a')).toEqual({ n: 1, later: true });
   });
 
+  test("drops the fields of a union's former variant in an entry that it mends", async () => {
+    const pay = z.discriminatedUnion('by', [
+      z.object({ by: z.literal('card'), pan: z.string() }),
+      z.object({ by: z.literal('cash') }),
+    ]);
+    const stored = { name: '', pay: { by: 'card', pan: '4111' }, later: true };
+    const items = await holding(stored, z.object({ name: z.string().min(1), pay }));
+    await write(items, { name: 'Ann', pay: { by: 'cash', pan: '4111' }, later: true });
+    expect(await items.get('a')).toEqual({ name: 'Ann', pay: { by: 'cash' }, later: true });
+  });
+
+  test('keeps the fields of elements whose derived fields swap their values', async () => {
+    const Line = z.object({ n: z.number() }).transform(({ n }) => ({ n, twice: 2 * n }));
+    const lines = (...ns: number[]) => ns.map((n, at) => ({ n, twice: 2 * n, color: at }));
+    const lists = await holding({ lines: lines(1, 2) }, z.object({ lines: z.array(Line) }));
+    await write(lists, { lines: lines(1, 2).map((line) => ({ ...line, n: 3 - line.n })) });
+    expect(await lists.get('a')).toEqual({ lines: lines(2, 1) });
+  });
+
+  test('gives no element the field of another, where the schema sorts what it has trimmed', async () => {
+    const lines = z
+      .array(z.object({ id: z.string().trim() }))
+      .transform((all) => all.sort((a, b) => a.id.localeCompare(b.id)));
+    const stored = ['a', 'b'].map((id) => ({ id, role: id }));
+    const lists = await holding({ lines: stored }, z.object({ lines }));
+    const swapped = stored.map(({ id, role }) => ({ id: `${id} `, role })).reverse();
+    await expect(write(lists, { lines: swapped })).rejects.toThrow('value.lines: the schema sorts, filters');
+  });
+
   test('gives no element the field of another, where the schema sorts or filters', async () => {
     const Line = z.object({ id: z.number() });
     const lines = z.array(Line).transform((all) => all.filter(({ id }) => id > 0).sort((a, b) => a.id - b.id));
@@ -165,7 +194,7 @@ describe.each(Object.entries(writes))('%s', (_, write) => {
       [two, one],
       [{ id: 0 }, one, two],
     ])
-      await expect(write(lists, { lines: changed })).rejects.toThrow('value.lines: the schema sorts or filters');
+      await expect(write(lists, { lines: changed })).rejects.toThrow('value.lines: the schema sorts, filters');
     await write(lists, { lines: [two, { id: 3 }] });
     expect(await lists.get('a')).toEqual({ lines: [two, { id: 3 }] });
     await write(lists, { lines: [{ id: 3 }, { id: 1, role: 'new' }] });
@@ -262,6 +291,21 @@ test('a schema runs once unless it changes the value, and a default may be a tim
   await items.put('a', {});
   expect([passes, await items.get('a')]).toEqual([4, { at: expect.any(Number) }]);
   expectTypeOf(await items.update('a', () => ({}))).toEqualTypeOf<{ at: number }>();
+});
+
+test('a schema that sets the time is refused however often it is tried', async () => {
+  const items = db.collection('stamped', { schema: z.object({}).transform(() => ({ at: Date.now() })) });
+  for (let round = 0; round < 300; round += 1) await expect(items.put('a', {})).rejects.toThrow('its own output');
+});
+
+test('what a schema throws in a transaction is no failure of the cluster', async () => {
+  const cause = new Error('no such address');
+  const items = await holding({ n: 1 }, z.object({ n: z.number().transform(() => Promise.reject(cause)) }));
+  for (const write of [(view: Any) => view.put('a', { n: 2 }), (view: Any) => view.patch('a', { set: { n: 2 } })])
+    await expect(db.transaction(async (tx) => write(tx.in(items)))).rejects.toMatchObject({
+      code: 'invalidArgument',
+      cause,
+    });
 });
 
 test('updateSchema is refused', () => {

@@ -64,7 +64,7 @@ export function checkStillObject<Value, Key>(
   if (shape.hasSchema) return;
   const isPrimitive = typeof next !== 'object' || next === null;
   if (isRecord(given) ? isRecord(next) : !isPrimitive || elementsOf(given) === undefined) return;
-  const cause = `the function has returned ${shownKind(next)} in the place of an object`;
+  const cause = `the function has returned ${isPrimitive || Array.isArray(next) ? shownKind(next) : 'a built-in such as a Date'} in the place of an object`;
   const unchanged = call === 'rewrite' ? ', or undefined to leave the entry as it is' : '';
   const advice = `return the whole value, as in (old) => ({ ...old, n: old.n + 1 })${unchanged}. A value of another type needs put, or a schema that accepts it`;
   throw invalid(`${call} of ${shape.describe(key)}: ${cause}; ${advice}`);
@@ -86,6 +86,12 @@ export function incrementing<Value, Key>(
       : await shape.revisedContent(sum, { call: 'update', key, stored: present?.value });
     return withExpiry(content, expiry, present?.value);
   };
+}
+
+/** What a program's schema has thrown, as a refusal of the value. A commit would take any other error for a failure of the cluster. */
+export function throwAsRefusal(cause: unknown): never {
+  if (cause instanceof TransactionError) throw cause;
+  throw new TransactionError('invalidArgument', Error.isError(cause) ? cause.message : String(cause), { cause });
 }
 
 /** Throws an error again, as one that names the call and its entry. */

@@ -3,7 +3,7 @@ import type { KeyPatch, TransactionError } from '@flotilla/txn-client';
 import { applyPatch, namesOf, type Patch, type PatchRefusal, patchStored, type SentPatch } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
-import { rethrowFor } from '../entries/entry-change.ts';
+import { rethrowFor, throwAsRefusal } from '../entries/entry-change.ts';
 import { placeOf, refusalError } from '../entries/increment-bounds.ts';
 import { type ExpiryOptions, expiryOfWrite, type WriteExpiry, withExpiry } from '../entries/write-expiry.ts';
 import { copyOf, partAt } from '../values/value-parts.ts';
@@ -101,6 +101,7 @@ class CheckedPatch extends EntryPatch implements KeyPatch {
     };
     const content = await shape
       .revisedContent(value, { call: 'patch', key, stored: present, repeat: patched, checkOutput })
+      .catch(throwAsRefusal)
       .catch((error: unknown) => rethrowFor(`patch of ${shape.describe(key)}`, error));
     return withExpiry(content, (all.findLast((one) => !one.#expiry.keeps) ?? this).#expiry, present);
   }

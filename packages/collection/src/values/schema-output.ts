@@ -38,7 +38,11 @@ export function checkedValue(schema: ValueSchema, value: unknown): CheckedValue 
         throw unsteady(named ?? differenceOf(output, given) ?? [], 'refuses', second.cause);
       }
       const changed = differenceOf(output, second.value);
-      if (changed !== undefined) throw unsteady(changed, 'changes');
+      if (changed !== undefined) {
+        // A schema that sets the time is refused at each write, and so waits each time.
+        if (hasTicked) ticksLeft += 1;
+        throw unsteady(changed, 'changes');
+      }
       if (hasTicked) steadySchemas.add(schema);
       return { output, given };
     });

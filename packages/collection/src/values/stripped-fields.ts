@@ -7,72 +7,121 @@ import { inspect } from 'node:util';
 import { isPlainObject } from '@flotilla/runtime';
 import { invalid, shown } from '../call-options.ts';
 import { withTemporalTexts } from '../temporal-parts.ts';
+import { isOnlyStripped, movedArraysOf } from './moved-elements.ts';
 import { pathOf } from './value-flaw.ts';
-import { copyOf, differenceOf, elementsOf, isRecord, type Path, placeOf, withElements } from './value-parts.ts';
+import { copyOf, differenceOf, elementsOf, isRecord, type Path, partAt, placeOf, withElements } from './value-parts.ts';
 import { andThen, stepsOf, trySchema, type ValueSchema } from './value-schema.ts';
 
 /** A field that a value has, and the schema's output for it lacks. */
 interface StrippedField {
   readonly path: Path;
   readonly value: unknown;
-  /** The path of the array around the field, if the schema has sorted or filtered that. Then the output has no place for the field. */
+  /** The path of the array around the field, if the schema may have moved the field's element. Then the output has no certain place for the field. */
   readonly reordered?: Path;
 }
 
-/** Whether `output` lacks a field of `given`. */
+/** Whether `output` may lack a field of `given`, wherever the schema has put the elements of arrays. */
 export function stripsFields(given: unknown, output: unknown): boolean {
-  return strippedFields(given, output).length > 0;
+  return given !== undefined && possibleFields(given, output).length > 0;
 }
 
 /**
  * `output` with the fields that stay, or `output` itself if none does. Only an asynchronous schema returns a promise.
  *
- * @throws {TransactionError} with code `invalidArgument` if such a field lies in an array that the schema has sorted or filtered.
+ * @throws {TransactionError} with code `invalidArgument` if such a field lies in an array that the schema has sorted, filtered or numbered.
  */
 export function withStoredFields(schema: ValueSchema, stored: unknown, given: unknown, output: unknown): unknown {
-  const storedFields = Map.groupBy(fieldsIn(stored), ({ path }) => placeOf(path));
-  const candidates = strippedFields(given, output).filter(({ path }) => storedFields.has(placeOf(path)));
-  if (candidates.length === 0) return output;
-  return andThen(trySchema(schema, copyOf(stored)), (result) => {
-    // Of an entry that it refuses, such as one that awaits a migration, the schema keeps no field.
-    const there = result.issues === undefined ? strippedFields(stored, result.value) : fieldsIn(stored);
-    const places = new Set(candidates.map(({ path }) => placeOf(path)));
+  const possible = possibleFields(given, output);
+  const places = new Set(possible.map(({ path }) => placeOf(path)));
+  const finderOf = (fields: readonly StrippedField[]) => {
     const byLook = Map.groupBy(
-      there.filter(({ path }) => places.has(placeOf(path))),
+      fields.filter(({ path }) => places.has(placeOf(path))),
       lookOf,
     );
-    const kept = new Map<string, unknown>();
-    for (const field of candidates) {
-      const same = byLook.get(lookOf(field))?.find(({ value }) => differenceOf(value, field.value) === undefined);
-      if (same === undefined) continue;
-      if (field.reordered !== undefined) {
-        const cause = `the schema sorts or filters this array, whose elements have the stored field ${shown(field.path.at(-1))} that it strips`;
-        const advice = 'sort and filter before the write, or add the field to the schema';
-        throw invalid(`value${pathOf(field.reordered)}: ${cause}; ${advice}`);
+    return (field: StrippedField) =>
+      byLook.get(lookOf(field))?.find(({ value }) => differenceOf(value, field.value) === undefined);
+  };
+  const inStored = finderOf(fieldsIn(stored));
+  if (!possible.some(inStored)) return output;
+  return andThen(strippedThere(schema, stored, given), (there) =>
+    andThen(strippedBy(schema, given, output), (candidates) => {
+      const isStrippedThere = finderOf(there);
+      const kept = new Map<string, unknown>();
+      for (const field of candidates) {
+        const same = isStrippedThere(field) && inStored(field);
+        if (same === undefined) continue;
+        if (field.reordered !== undefined) {
+          const cause = `the schema sorts, filters or numbers this array, whose elements have the stored field ${shown(field.path.at(-1))} that it strips`;
+          const advice = 'do that before the write, or add the field to the schema';
+          throw invalid(`value${pathOf(field.reordered)}: ${cause}; ${advice}`);
+        }
+        kept.set(pathOf(field.path), same.value);
       }
-      kept.set(pathOf(field.path), same.value);
+      const holders = new Set(
+        candidates.flatMap(({ path }) =>
+          kept.has(pathOf(path)) ? path.map((_, at) => pathOf(path.slice(0, at))) : [],
+        ),
+      );
+      const restored = (from: unknown, part: unknown, path: string): unknown => {
+        if (!holders.has(path)) return part;
+        const [before, after] = [elementsOf(from), elementsOf(part, from)];
+        if (after !== undefined) {
+          const elements = after.map((element, at) => restored(before?.[at], element, path + pathOf([at])));
+          return withElements(part, elements);
+        }
+        const [fields, made] = [from, part] as [Record<string, unknown>, Record<string, unknown>];
+        // The fields keep their order, so that a value which is written back unchanged has the same bytes.
+        const entries = Object.keys({ ...fields, ...made }).flatMap((name) => {
+          const inner = path + pathOf([name]);
+          if (Object.hasOwn(made, name)) return [[name, restored(fields[name], made[name], inner)]];
+          return kept.has(inner) ? [[name, kept.get(inner)]] : [];
+        });
+        return Object.fromEntries(entries);
+      };
+      return restored(given, output, '');
+    }),
+  );
+}
+
+/**
+ * The fields that the schema strips from a stored entry. One that it refuses, as before a migration, gets the new value's parts in the place of
+ * the refused ones. If that does not help, the schema keeps none of its fields.
+ */
+function strippedThere(
+  schema: ValueSchema,
+  stored: unknown,
+  given: unknown,
+): StrippedField[] | Promise<StrippedField[]> {
+  return andThen(trySchema(schema, copyOf(stored)), (result) => {
+    if (result.issues === undefined) return strippedBy(schema, stored, result.value);
+    const mended = copyOf(stored);
+    for (const path of result.issues.map(stepsOf).filter(({ length }) => length > 0)) {
+      const holder = partAt(mended, path.slice(0, -1));
+      const value = copyOf(partAt(given, path));
+      if (isPlainObject(holder) || Array.isArray(holder))
+        Object.defineProperty(holder, path.at(-1) as PropertyKey, {
+          value,
+          enumerable: true,
+          writable: true,
+          configurable: true,
+        });
     }
-    const holders = new Set(
-      candidates.flatMap(({ path }) => (kept.has(pathOf(path)) ? path.map((_, at) => pathOf(path.slice(0, at))) : [])),
+    return andThen(trySchema(schema, copyOf(mended)), (again) =>
+      again.issues === undefined ? strippedBy(schema, mended, again.value) : fieldsIn(stored),
     );
-    const restored = (from: unknown, part: unknown, path: string): unknown => {
-      if (!holders.has(path)) return part;
-      const [before, after] = [elementsOf(from), elementsOf(part, from)];
-      if (after !== undefined) {
-        const elements = after.map((element, at) => restored(before?.[at], element, path + pathOf([at])));
-        return withElements(part, elements);
-      }
-      const [fields, made] = [from, part] as [Record<string, unknown>, Record<string, unknown>];
-      // The fields keep their order, so that a value which is written back unchanged has the same bytes.
-      const entries = Object.keys({ ...fields, ...made }).flatMap((name) => {
-        const inner = path + pathOf([name]);
-        if (Object.hasOwn(made, name)) return [[name, restored(fields[name], made[name], inner)]];
-        return kept.has(inner) ? [[name, kept.get(inner)]] : [];
-      });
-      return Object.fromEntries(entries);
-    };
-    return restored(given, output, '');
   });
+}
+
+function strippedBy(schema: ValueSchema, given: unknown, output: unknown): StrippedField[] | Promise<StrippedField[]> {
+  return andThen(movedArraysOf(schema, given, output), (moved) => {
+    const paths = new Set(moved.map(pathOf));
+    return strippedFields(given, output, (path) => paths.has(pathOf(path)));
+  });
+}
+
+/** The fields that are stripped if no element has moved, and those that are if any may have. */
+function possibleFields(given: unknown, output: unknown): StrippedField[] {
+  return [false, true].flatMap((isMoved) => strippedFields(given, output, () => isMoved));
 }
 
 /**
@@ -100,7 +149,8 @@ export async function checkNoneLeftOut(schema: ValueSchema, stored: unknown, giv
   );
 }
 
-function strippedFields(given: unknown, output: unknown): StrippedField[] {
+/** `isMoved` tells whether the changed elements of an array may lie elsewhere in the output. */
+function strippedFields(given: unknown, output: unknown, isMoved: (array: Path) => boolean): StrippedField[] {
   const found: StrippedField[] = [];
   const outer = new Set<unknown>();
   const visit = (before: unknown, after: unknown, path: Path): void => {
@@ -115,11 +165,16 @@ function strippedFields(given: unknown, output: unknown): StrippedField[] {
     }
     const [wanted = [], made = []] = [elementsOf(before), elementsOf(after, before)];
     if (made.some((element) => typeof element === 'object')) {
-      if (keepsPositions(wanted, made)) {
-        for (const [at, element] of wanted.entries()) visit(element, made[at], [...path, at]);
-      } else {
-        const places = new Set(fieldsIn(made, path).map((field) => placeOf(field.path)));
-        for (const field of fieldsIn(wanted, path))
+      const hasSameLength = wanted.length === made.length;
+      const keepsAll = hasSameLength && !isMoved(path);
+      let places: Set<string> | undefined;
+      for (const [at, element] of wanted.entries()) {
+        if (keepsAll || (hasSameLength && isOnlyStripped(element, made[at]))) {
+          visit(element, made[at], [...path, at]);
+          continue;
+        }
+        places ??= new Set(fieldsIn(made, path).map((field) => placeOf(field.path)));
+        for (const field of fieldsIn(element, [...path, at]))
           if (!places.has(placeOf(field.path))) found.push({ ...field, reordered: path });
       }
     }
@@ -127,29 +182,6 @@ function strippedFields(given: unknown, output: unknown): StrippedField[] {
   };
   visit(given, output, []);
   return found;
-}
-
-/** False if the output has another length, or has a part that it has taken from one element in another. */
-function keepsPositions(given: readonly unknown[], output: readonly unknown[]): boolean {
-  if (given.length !== output.length) return false;
-  const [taken, put] = [new Set<string>(), new Set<string>()];
-  const outer = new Set<unknown>();
-  const note = (before: unknown, after: unknown, path: Path): void => {
-    if (before === after || outer.has(after)) return;
-    outer.add(after);
-    const [wanted, made] = [elementsOf(before), elementsOf(after, before)];
-    if (isRecord(before) && isPlainObject(after)) {
-      for (const name of Object.keys({ ...before, ...after })) note(before[name], after[name], [...path, name]);
-    } else if (wanted !== undefined && made !== undefined) {
-      for (let at = 0; at < Math.max(wanted.length, made.length); at += 1) note(wanted[at], made[at], [...path, at]);
-    } else if (differenceOf(before, after) !== undefined) {
-      if (before !== undefined) taken.add(lookOf({ path, value: before }));
-      if (after !== undefined) put.add(lookOf({ path, value: after }));
-    }
-    outer.delete(after);
-  };
-  for (const [at, element] of given.entries()) note(element, output[at], []);
-  return taken.isDisjointFrom(put);
 }
 
 /** The fields of a value at all depths. */
