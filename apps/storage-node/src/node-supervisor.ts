@@ -1,3 +1,6 @@
+import { existsSync, realpathSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { EngineError, nodeFormats } from '@flotilla/engine';
 import { insecureWarning, portOf } from '@flotilla/program';
 import {
   type CloseOptions,
@@ -62,7 +65,9 @@ export class NodeSupervisor {
   #isRestarting = false;
 
   private constructor(parts: LastingParts, run: NodeRun, cleanup: CleanupStack) {
-    this.#parts = { ...parts, config: withBoundAddresses(parts.config, run) };
+    // A link may have changed by the next run.
+    const dataDir = realpathSync(parts.config.dataDir);
+    this.#parts = { ...parts, config: { ...withBoundAddresses(parts.config, run), dataDir } };
     this.#run = run;
     this.#singleClose = new SingleClose(parts.runtime);
     this.#cleanup = cleanup;
@@ -71,7 +76,9 @@ export class NodeSupervisor {
   }
 
   /** @throws {NodeError}; what had been opened by then is closed again. Rejects with the signal's reason when it aborts. */
-  static async start(config: StorageNodeConfig, world: Runtime, options: SupervisorOptions): Promise<NodeSupervisor> {
+  static async start(given: StorageNodeConfig, world: Runtime, options: SupervisorOptions): Promise<NodeSupervisor> {
+    // The program may change its working directory.
+    const config = { ...given, dataDir: resolve(given.dataDir) };
     const { onWait, signal = new AbortController().signal, ...lasting } = options;
     const cleanup = new CleanupStack((name, error) => world.logger.error(`${name} could not be closed`, { error }));
     try {
@@ -160,6 +167,10 @@ export class NodeSupervisor {
         const plan = { policy: retryPolicies.outage, signal, mayRetry: lacksDescriptors };
         this.#run = await retry(runtime, plan, async () => {
           await poll(runtime, plan, hasFreeDescriptors);
+          const { dataDir } = this.#parts.config;
+          // A run would found a new database there.
+          if (!existsSync(join(dataDir, nodeFormats.markerName)))
+            throw new EngineError('filesLost', 'the directory was deleted or moved while in use', dataDir);
           return startHealedRun({ ...this.#parts, signal });
         });
         this.#isRestarting = false;

@@ -8,12 +8,14 @@ import { closedAfterTest, collect, temporaryDirectory, warningsOf } from './data
 const entry = JSON.stringify(new URL('../dist/main/index.js', import.meta.url));
 const ways = { alone: {}, shared: { shared: true }, 'as a node': { listen: '127.0.0.1:0' } };
 
-/** Writes without a free descriptor until a put fails, frees the descriptors, and goes on. */
+/** Writes without a free descriptor until a put fails, frees the descriptors, and goes on. The working directory changes meanwhile. */
 const program = `
   import { randomBytes } from 'node:crypto';
   import { closeSync, openSync } from 'node:fs';
   import { open } from ${entry};
-  const db = await open(process.argv[1], JSON.parse(process.argv[2]));
+  process.chdir(process.argv[1]);
+  const db = await open('data', JSON.parse(process.argv[2]));
+  process.chdir('data');
   const notes = db.collection('notes', { values: 'bytes' });
   await notes.put('small', Buffer.of(1));
   const taken = [];
