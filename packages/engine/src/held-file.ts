@@ -33,6 +33,7 @@ export function findLossAt(path: string, known?: Pick<BigIntStats, 'dev' | 'ino'
   }
 }
 
-function lossOf(path: string, fate: string): EngineError {
+/** The error to stop with, for a file that has met this fate. */
+export function lossOf(path: string, fate: string): EngineError {
   return new EngineError('filesLost', `a file of the database, or its directory, was ${fate} while in use`, path);
 }

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '@flotilla/runtime';
@@ -46,6 +46,21 @@ describe.skipIf(process.platform === 'win32')('files that go while they are open
     cpSync(`${path}.old`, path, { recursive: true });
     expect(engine.findLoss?.()).toMatchObject({ code: 'filesLost', message: expect.stringContaining('replaced') });
   });
+
+  test.each(['before', 'after'])(
+    'a raft log notices an older copy over its file, with a look %s the lost record',
+    async (when) => {
+      const { engine, path } = await opened('a raft log');
+      const file = join(path, readdirSync(path).find((name) => /^\d+\.log/.test(name)) ?? 'none');
+      const copy = readFileSync(file);
+      if (when === 'before') expect(engine.findLoss?.()).toBeUndefined();
+      await put(engine, 10);
+      if (when === 'after') expect(engine.findLoss?.()).toBeUndefined();
+      writeFileSync(file, copy);
+      await put(engine, 10);
+      expect(engine.findLoss?.()).toMatchObject({ code: 'filesLost', message: expect.stringContaining('overwritten') });
+    },
+  );
 
   test.each(['LevelDB', 'a raft log'] as const)('%s takes no file that it removes itself for a loss', async (kind) => {
     const { engine, path } = await opened(kind);

@@ -12,6 +12,7 @@ import { type LogSizes, LogTail } from './log-tail.ts';
 import { encodeWitness } from './log-witness.ts';
 import { PlaceIndex } from './place-index.ts';
 import { readValue } from './place-reader.ts';
+import { RecordSamples } from './record-samples.ts';
 import type { Place, Segment } from './segment.ts';
 import type { LogDisk, SegmentFiles } from './segment-files.ts';
 import type { SegmentWorker } from './segment-work.ts';
@@ -46,6 +47,7 @@ export class LogEngine extends TreeReader<Place> implements Engine {
   readonly #segments: Segment[];
   readonly #sizes: LogSizes;
   readonly #tail: LogTail;
+  readonly #samples = new RecordSamples();
   readonly #builder = new RecordBuilder();
   #nextSequence: number;
   #queued: QueuedChange[] = [];
@@ -118,8 +120,11 @@ export class LogEngine extends TreeReader<Place> implements Engine {
   }
 
   findLoss(): EngineError | undefined {
-    for (const { name } of this.#isClosed ? [] : this.#segments) {
-      const loss = this.#files.findLoss?.(name);
+    // A simulated disk loses no files.
+    if (this.#isClosed || this.#files.findLoss === undefined) return undefined;
+    const overwritten = this.#samples.findOverwritten(this.#segments);
+    for (const segment of this.#segments) {
+      const loss = this.#files.findLoss(segment.name, segment === overwritten);
       if (loss !== undefined) return loss;
     }
     return undefined;
@@ -297,6 +302,7 @@ export class LogEngine extends TreeReader<Place> implements Engine {
     if (writing !== undefined) await writing;
     replayRecord(record, 0, record.length, this.#index.follow(segment, record, segment.end));
     this.#files.writeWitness?.(encodeWitness({ sequence: this.#nextSequence, segment: segment.number }));
+    this.#samples.note(segment, record);
     segment.end += record.length;
     this.#nextSequence += 1;
     this.#retireBefore(oldestNeeded);

@@ -21,7 +21,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type Clock, makeDirectoryDurably, syncDirectory } from '@flotilla/runtime';
 import { EngineError } from '../engine-error.ts';
-import { HeldFile } from '../held-file.ts';
+import { HeldFile, lossOf } from '../held-file.ts';
 import { toEngineError } from '../level-failure.ts';
 import { witnessName } from './log-witness.ts';
 import type { LogDisk, SegmentFile, SegmentFiles } from './segment-files.ts';
@@ -193,8 +193,8 @@ class NodeSegmentFiles implements SegmentFiles {
     this.#isDirectoryDurable = true;
   }
 
-  findLoss(name: string): EngineError | undefined {
-    return this.#held.get(name)?.findLoss();
+  findLoss(name: string, isOverwritten: boolean): EngineError | undefined {
+    return isOverwritten ? lossOf(join(this.#path, name), 'overwritten') : this.#held.get(name)?.findLoss();
   }
 
   newSalt(): number {

@@ -29,8 +29,8 @@ export interface SegmentFiles {
   /** Closes a file, so that the thread which removes it does the slow freeing of its blocks. */
   release?(name: string): void;
   syncNames(): Promise<void>;
-  /** As `Engine.findLoss`, for one open file. */
-  findLoss?(name: string): EngineError | undefined;
+  /** As `Engine.findLoss`, for one open file, which is lost anyway if its log has found it overwritten. */
+  findLoss?(name: string, isOverwritten: boolean): EngineError | undefined;
   /** A number that no one outside can foresee. */
   newSalt(): number;
   /** The contents of the witness (`log-witness.ts`); `undefined` when they cannot be read. */
