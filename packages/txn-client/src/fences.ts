@@ -43,7 +43,10 @@ export function fenceOf(holder: FenceHolder): Fence {
     const confirm = isHold(holder) ? (time: CallTime) => confirmHold(name, holder, time) : undefined;
     return { key: fenceKey(name), raise: (stored) => raisedToken(name, token, stored), confirm };
   }
-  throw new TransactionError('invalidArgument', 'fence: expected a lock or a leadership; was an await forgotten?');
+  throw new TransactionError(
+    'invalidArgument',
+    'fence: expected one lock or leadership; was an await forgotten? Fence the locks of acquireAll one by one',
+  );
 }
 
 function isHold(holder: object): holder is Hold {
