@@ -21,7 +21,7 @@ function callsTo({ target }: TestServer, clusterId?: number): FramedCalls {
   return calls;
 }
 
-it('tells a client of a release before 0.8 to upgrade', async () => {
+it('tells a client of a release before 0.9 to upgrade', async () => {
   const [host, port] = (await startTestServer()).target.split(':');
   const socket = connect(Number(port), host);
   await once(socket, 'connect');
@@ -30,7 +30,7 @@ it('tells a client of a release before 0.8 to upgrade', async () => {
   onTestFinished(() => calls.close());
   expect(await calls.call(rawPut, put, {})).toMatchObject({
     type: 'refused',
-    details: expect.stringMatching(/before 0\.8, .*; upgrade it$/),
+    details: expect.stringMatching(/before 0\.9, .*; upgrade it$/),
   });
 });
 
