@@ -97,7 +97,7 @@ describe('a directory whose raft logs are in a LevelDB database', () => {
     await cleanup.run();
     // What an earlier version refuses.
     expect(await readFile(join(root, 'FLOTILLA'), 'utf8')).toMatch(
-      /^\{"format":5,"clusterId":5,"storeId":1,"checksum"/,
+      /^\{"format":6,"clusterId":5,"storeId":1,"checksum"/,
     );
     expect(existsSync(join(root, 'raft'))).toBe(false);
   }
