@@ -250,7 +250,7 @@ test.each(['no index', 'an index in its region', 'an index in another region'])(
       'batch if absent': [remove, (key) => seats.batch([{ type: 'put', key, value: 1, ifVersion: null }])],
       touch: [put, (key) => seats.touch(key, 60_000)],
       increment: [remove, (key) => seats.increment(key)],
-      update: [put, (key) => seats.update(key, () => 1)],
+      update: [put, (key) => seats.update(key, () => ({}))],
       clear: [put, (key) => seats.clear({ prefix: key })],
       previous: [
         put,
