@@ -80,7 +80,7 @@ test('the first upgraded node of a cluster of 0.9 goes back with all data', {
   for (const key of ['added', 'changed']) await outputOf(flotilla(cluster, 'put', key, '2', '--in', 'orders'));
   await outputOf(flotilla(cluster, 'delete', '--prefix', 'deleted', '--in', 'orders'));
   const { clusterVersion } = JSON.parse(await outputOf(flotilla(cluster, 'status', '--json')));
-  expect(clusterVersion.version).toBe(8);
+  expect(clusterVersion.version).toBe(9);
   const holders = clusterVersion.heldBackBy.map(({ address }: { address: string }) => address);
   const earlier = [cluster.planOf(1).listen, cluster.planOf(2).listen];
   expect(holders.sort()).toEqual(earlier.sort());
@@ -88,7 +88,7 @@ test('the first upgraded node of a cluster of 0.9 goes back with all data', {
   // The earlier release also has to replay a log that this one has written.
   await bank.work(5);
   await bank.during(() => cluster.kill(0));
-  expect(await formatsOf(cluster)).toEqual([5, 5, 5]);
+  expect(await formatsOf(cluster)).toEqual([6, 6, 6]);
   await restartFirstAs(released.get('flotilla-node')!);
   await leadAllAt(cluster, 0);
   await Promise.all([load.load(), load.configure(), bank.work(2)]);

@@ -42,7 +42,7 @@ test('nothing acknowledged is lost while a cluster of 0.9 is upgraded node by no
       await cluster.awaitReady(member);
       await cluster.awaitReplicas();
     });
-    if (member === 0 || member === 1) expect(await formatsOf(cluster)).toEqual([5, 5, 5]);
+    if (member === 0 || member === 1) expect(await formatsOf(cluster)).toEqual([6, 6, 6]);
     expect((await flotilla(cluster, 'status')).code).toBe(0);
     if (member === 1) {
       const glance = async () => (await fetch(`http://${cluster.planOf(member).http}/api/glance`)).json();
@@ -62,7 +62,7 @@ test('nothing acknowledged is lost while a cluster of 0.9 is upgraded node by no
   }
   const status = () => outputOf(flotilla(cluster, 'status'));
   await expect.poll(status, { timeout: minute }).toMatch(/^cluster version 10 \(release 0\.10\)\ntolerates/m);
-  expect(await formatsOf(cluster)).toEqual([6, 6, 6]);
+  expect(await formatsOf(cluster)).toEqual([7, 7, 7]);
   const log = await readFile(cluster.planOf(0).logPath, 'utf8');
   expect(log).toContain('all nodes are upgraded, and this store begins to write format 7');
   await bank.work(20);
