@@ -40,7 +40,7 @@ export type { DeletedRange, DeleteRangeOptions } from './delete-range.ts';
 export { findStoreAt } from './find-store.ts';
 export { FramedStoreChannels, type FramedStoreChannelsOptions } from './framed-store-channels.ts';
 export { KeySpace, rawKeyPrefix } from './key-space.ts';
-export type { LocalSender, LocalStore, LocalStream } from './local-store.ts';
+export type { LeaderReads, LocalSender, LocalStore, LocalStream } from './local-store.ts';
 export {
   createMachineClient,
   type MachineCallOptions,

@@ -1,4 +1,4 @@
-import type { MethodDefinition, raft_cmdpb } from '@flotilla/protocol';
+import type { kvrpcpb, MethodDefinition, raft_cmdpb } from '@flotilla/protocol';
 import { type ClientInfo, hasCode, type Runtime } from '@flotilla/runtime';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import type { AttemptOutcome, StoreStream, StreamEvent } from './store-channels.ts';
@@ -16,12 +16,21 @@ export interface LocalSender {
   isGone?(): boolean;
 }
 
+/** The reads of a snapshot that a store of this process answers in the call itself. The client sends a request for whatever they leave. They never throw. */
+export interface LeaderReads {
+  /** The answers for the first keys, none of which has an error. */
+  get(context: kvrpcpb.Context, keys: readonly Uint8Array[], version: bigint): readonly kvrpcpb.GetResponse[];
+  /** An answer without any error, or `undefined`. */
+  scan(request: kvrpcpb.ScanRequest): kvrpcpb.ScanResponse | undefined;
+}
+
 /**
  * A store in this process, whose calls go to it directly. The store may keep the bytes of a request, so that a client sends only bytes
  * that it has copied from its caller and never changes. The bytes of an answer go to the caller as they are.
  */
 export interface LocalStore {
   readonly storeId: number;
+  readonly leaderReads?: LeaderReads | undefined;
   /** Whether the store is its whole cluster. It then loses no request, so none is repeated and a write is awaited beyond its deadline. */
   readonly isAlone?: boolean | undefined;
   /** Whether a timestamp was given to a process that is known to be dead, so that nobody need wait for what that process has begun. */

@@ -23,7 +23,7 @@ import type { RawClientConfig } from './config.ts';
 import { CountedRequest, singleWrites } from './counted-request.ts';
 import { type FirstAttempt, FirstAttempts, type ResultOf } from './first-attempts.ts';
 import { LateAnswerError, whileWorthWaiting } from './late-answer.ts';
-import type { LocalStore } from './local-store.ts';
+import type { LeaderReads, LocalStore } from './local-store.ts';
 import { during } from './observe/call-record.ts';
 import { type CachedRegion, firstChoice } from './region-cache.ts';
 import type { RegionDirectory } from './region-directory.ts';
@@ -32,6 +32,13 @@ import type { RegionAnswer, RegionCallOptions, RegionRequest, RegionResponse } f
 import { ReplicaChoice } from './replica-choice.ts';
 import { pauseAfterOverload, pauseBeforeRetry } from './retry-pause.ts';
 import type { AttemptOutcome, StoreChannels } from './store-channels.ts';
+
+/** A region that the store of this process leads, as far as the client knows. */
+export interface LocalLeader {
+  readonly reads: LeaderReads;
+  readonly region: metapb.Region;
+  readonly context: kvrpcpb.Context;
+}
 
 /** The dependencies of calls. */
 export interface RegionCallerOptions {
@@ -118,6 +125,23 @@ export class RegionCaller {
       runtime,
       takeOver: (request, callOptions, first) => this.#callInTime(request, callOptions, first),
     });
+  }
+
+  /** Whether a store of this process may answer reads in the call itself. */
+  get hasLeaderReads(): boolean {
+    return this.#options.localStore?.leaderReads !== undefined && !this.#isClosed;
+  }
+
+  /** The reads of the store of this process, if that is known to lead the region of a key. */
+  localLeaderOf(key: Uint8Array): LocalLeader | undefined {
+    const { directory, localStore } = this.#options;
+    const reads = this.#isClosed ? undefined : localStore?.leaderReads;
+    const located = reads && directory.cache.find(key);
+    const peer = located && firstChoice(located);
+    if (reads === undefined || located === undefined || peer?.storeId !== localStore?.storeId) return undefined;
+    const { region } = located;
+    const context = kvrpcpb.Context.create({ regionId: region.id, regionEpoch: region.regionEpoch, peer });
+    return { reads, region, context };
   }
 
   /** Ends the calls under way and refuses new ones. */

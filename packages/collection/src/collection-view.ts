@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { type CallPlans, observeAs, observed, observeMethods, subjectOf } from '@flotilla/client';
-import type { Runtime } from '@flotilla/runtime';
-import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
+import { type Runtime, rejecting } from '@flotilla/runtime';
+import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader, ProgramReader } from '@flotilla/txn-client';
 import { checkedIterable, type Many } from '@flotilla/txn-client';
 import { checkOptions, checkRange, invalid, refuseOptions } from './call-options.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
@@ -42,7 +42,7 @@ export const scanOptions: object = { ...boundOptions, ...whereOption, limit: tru
 /** A collection in one snapshot. */
 export class CollectionView<Value, Key = string> {
   readonly #shape: CollectionShape<Value, Key>;
-  readonly #reader: (of?: readonly Uint8Array[] | ByteRange) => PairReader | Promise<PairReader>;
+  readonly #reader: (of?: readonly Uint8Array[] | ByteRange) => ProgramReader | Promise<ProgramReader>;
 
   static {
     observeMethods(CollectionView.prototype, viewCalls satisfies CallPlans<CollectionView<unknown>, 'by'>);
@@ -51,37 +51,32 @@ export class CollectionView<Value, Key = string> {
   /** For `snapshot.in` and `tx.in`. `reader` is told the keys or the range of a read, but nothing by a lookup. */
   constructor(
     shape: CollectionShape<Value, Key>,
-    reader: (of?: readonly Uint8Array[] | ByteRange) => PairReader | Promise<PairReader>,
+    reader: (of?: readonly Uint8Array[] | ByteRange) => ProgramReader | Promise<ProgramReader>,
   ) {
     this.#shape = shape;
     this.#reader = reader;
   }
 
   get(key: Key): Promise<Value | undefined>;
-  async get(key: Key, options?: unknown): Promise<Value | undefined> {
-    refuseOptions('get', options);
-    const [pair] = await this.#read([key]);
-    return pair && this.#shape.decode(pair.key, pair.value);
+  get(key: Key, options?: unknown): Promise<Value | undefined> {
+    return this.#read('get', [key], options, ([pair]) => pair && this.#shape.decode(pair.key, pair.value));
   }
 
   has(key: Key): Promise<boolean>;
-  async has(key: Key, options?: unknown): Promise<boolean> {
-    refuseOptions('has', options);
-    return (await this.#read([key]))[0] !== undefined;
+  has(key: Key, options?: unknown): Promise<boolean> {
+    return this.#read('has', [key], options, ([pair]) => pair !== undefined);
   }
 
   getMany(keys: Many<Key>): Promise<(Value | undefined)[]>;
-  async getMany(keys: Many<Key>, options?: unknown): Promise<(Value | undefined)[]> {
-    refuseOptions('getMany', options);
-    return (await this.#read(keys)).map((pair) => pair && this.#shape.decode(pair.key, pair.value));
+  getMany(keys: Many<Key>, options?: unknown): Promise<(Value | undefined)[]> {
+    const decode = (pair: BytePair | undefined) => pair && this.#shape.decode(pair.key, pair.value);
+    return this.#read('getMany', keys, options, (pairs) => pairs.map(decode));
   }
 
   /** A transaction's own write has an empty version. */
   getEntry(key: Key): Promise<Entry<Value, Key> | undefined>;
-  async getEntry(key: Key, options?: unknown): Promise<Entry<Value, Key> | undefined> {
-    refuseOptions('getEntry', options);
-    const [pair] = await this.#read([key]);
-    return pair && this.#shape.entryOf(pair);
+  getEntry(key: Key, options?: unknown): Promise<Entry<Value, Key> | undefined> {
+    return this.#read('getEntry', [key], options, ([pair]) => pair && this.#shape.entryOf(pair));
   }
 
   /** The entries of a range. A transaction's own writes have an empty version. */
@@ -172,11 +167,20 @@ export class CollectionView<Value, Key = string> {
     return aggregation;
   }
 
-  #read(keys: Many<Key>): Promise<(BytePair | undefined)[]> {
-    const stored = Array.from(checkedIterable('keys', keys), (key) => this.#shape.storedKey(key));
-    const reader = this.#reader(stored);
-    // Not awaited unless it has to be: the read sees the transaction's writes as they are at the call.
-    return types.isPromise(reader) ? reader.then((ready) => ready.readPairs(stored)) : reader.readPairs(stored);
+  #read<Result>(
+    call: string,
+    keys: Many<Key>,
+    options: unknown,
+    resultOf: (pairs: (BytePair | undefined)[]) => Result,
+  ): Promise<Result> {
+    return rejecting(() => {
+      refuseOptions(call, options);
+      const stored = Array.from(checkedIterable('keys', keys), (key) => this.#shape.storedKey(key));
+      const reader = this.#reader(stored);
+      // Not awaited unless it has to be: the read sees the transaction's writes as they are at the call.
+      if (!types.isPromise(reader)) return reader.readFor(stored, resultOf);
+      return reader.then((ready) => ready.readFor(stored, resultOf));
+    });
   }
 
   #walk<Item>(

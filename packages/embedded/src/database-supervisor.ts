@@ -196,8 +196,13 @@ class DatabaseSupervisor implements SupervisedDatabase {
   #forwardStore(): LocalStore {
     const { isAlone, isOfDeadProcess, storeId } = this.#current.localStore;
     const notSent = (cause: Error) => Object.assign(new Error(cause.message, { cause }), { code: 'notSent' });
+    const reads = () => (this.#gap === undefined ? this.#current.localStore.leaderReads : undefined);
     return {
       ...{ isAlone, isOfDeadProcess, storeId },
+      leaderReads: {
+        get: (context, keys, version) => reads()?.get(context, keys, version) ?? [],
+        scan: (request) => reads()?.scan(request),
+      },
       call: (path, request, sender) =>
         this.#gap === undefined
           ? this.#current.localStore.call(path, request, sender)

@@ -29,16 +29,21 @@ export class ConfirmedSnapshots {
     this.#steps = steps;
   }
 
+  /** Counts a read at `version`, and returns true, if an earlier confirmation serves it. */
+  admits(view: RegionView, version: bigint): boolean {
+    const confirmed = this.#of(view);
+    if (version > confirmed.upTo || confirmed.readsLeft === 0) return false;
+    confirmed.readsLeft -= 1;
+    this.#steps.hits.confirmedSnapshots += 1;
+    return true;
+  }
+
   /** Confirms the leader for reads up to `version`; `undefined` if that has been done. */
   confirm(context: kvrpcpb.Context, view: RegionView, version: bigint): Confirmation | undefined {
     const { hits, limits, schedulerTime, storage } = this.#steps;
     if (schedulerTime === undefined || limits.readsPerConfirmation === 0) return storage.confirm(context);
+    if (this.admits(view, version)) return undefined;
     const confirmed = this.#of(view);
-    if (version <= confirmed.upTo && confirmed.readsLeft > 0) {
-      confirmed.readsLeft -= 1;
-      hits.confirmedSnapshots += 1;
-      return undefined;
-    }
     if (confirmed.underWay !== undefined && version <= confirmed.underWay.upTo) {
       hits.confirmedSnapshots += 1;
       return confirmed.underWay.outcome;

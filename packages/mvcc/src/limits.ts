@@ -1,3 +1,5 @@
+import { getHeapStatistics } from 'node:v8';
+
 const mib = 1024 * 1024;
 
 /**
@@ -5,13 +7,20 @@ const mib = 1024 * 1024;
  * so that its few keys reach the code that large data reach.
  */
 export const defaultTransactionLimits = {
-  /** Keys in each of the two generations of `KnownKeys`, at about 200 bytes a key; 0 turns that cache off. */
-  knownKeys: 65_536,
-  knownLocks: 8_192,
-  /** The keys of a larger commit are not kept, since a load would only push out the keys that are in use. */
-  knownKeysPerCommit: 256,
-  /** Bytes of the known keys' newest write records: a power of two, or 0. */
-  knownWriteBytes: 16 * mib,
+  /** The row cache of all regions of a store, which lies in V8's heap; 0 turns it off. */
+  rowBytes: Math.min(64 * mib, Math.floor(getHeapStatistics().heap_size_limit / 16)),
+  /** The rows of a larger commit are not kept, since a load would only push out the rows that are in use. */
+  rowsPerCommit: 256,
+  /** A page of the row cache is split beyond this many rows. At least 2. */
+  rowsPerPage: 256,
+  /** A page is loaded with at least this many rows, where its range has them. At least 1. */
+  leastRowsPerLoad: 32,
+  /** A scan for more pairs than this neither reads nor fills the row cache; 0 turns pages off. */
+  rowsPerScan: 257,
+  /** The deleted keys that a scan of the row cache passes, and the records that it reads one by one. With more it reads the database. */
+  detoursPerScan: 128,
+  /** With 1 a leader compares what the row cache gives with the records, to assert that they agree. Only tests pay for this. */
+  auditsRows: 0,
   /** The `LockedKeys` of a region, and the locks and marks that its leader reads only to learn them; 0 turns them off. */
   lockedKeys: 65_536,
   /** A leader reads its region's locks at this request, so that a region that is hardly used is spared the pass. */

@@ -96,7 +96,7 @@ export class Prewrites {
   /** Whether a prewrite is as large as a page of a load, and has its keys in the order in which clients send them. */
   #isPage(request: kvrpcpb.PrewriteRequest, keys: readonly Uint8Array[]): boolean {
     const { limits, storage } = this.#steps;
-    if (keys.length < limits.knownKeysPerCommit || !isAscending(keys, (key) => key)) return false;
+    if (keys.length < limits.rowsPerCommit || !isAscending(keys, (key) => key)) return false;
     const ends = [keys[0], keys.at(-1)] as Uint8Array[];
     return checkRegion(storage, contextOf(request), { keys: ends }).type === 'done';
   }

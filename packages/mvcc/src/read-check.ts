@@ -12,7 +12,7 @@ import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isReservedKey, isReservedRange, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { expiryOf, holdsRange, laterOf, maxTimestamp } from '@flotilla/txn-format';
-import type { NameRange } from './commits/earliest-changes.ts';
+import { endOfNames, type NameRange } from './commits/earliest-changes.ts';
 import { IntervalTree } from './commits/interval-tree.ts';
 import { fetchTimestamps } from './entries/step-timestamps.ts';
 import type { HeldKeys } from './latches.ts';
@@ -31,8 +31,6 @@ import { remembers } from './watch/watched-region.ts';
 const maxNotedKeys = 256;
 /** Later than every commit. `maxTimestamp` itself would pass the lock of a primary key. */
 const anyCommit = maxTimestamp - 1n;
-/** Follows every `keyText`. */
-const endOfNames = '\u0100';
 const undecided: ReadVerdict = { type: 'undecided' };
 
 /** The steps that check reads, each with the arrival of its commit timestamp. */

@@ -119,15 +119,8 @@ export class RegionSteps {
       limits,
       hits,
     });
-    this.caches = new LeaderCaches(this.knowledge, limits, runtime.clock);
-    this.#shared = {
-      hooks,
-      known: this.caches.known,
-      searches: this.caches.searches,
-      hits,
-      latches,
-      limits,
-    };
+    this.caches = new LeaderCaches(this.knowledge, limits);
+    this.#shared = { hooks, searches: this.caches.searches, hits, limits };
     this.waiters = new LockWaiters(runtime);
     this.reservations = new KeyReservations(runtime, hooks.expire);
   }
@@ -184,10 +177,15 @@ export class RegionSteps {
     view: RegionOutcome<RegionView> = this.storage.view(context),
   ): RegionOutcome<RegionView> | Promise<RegionOutcome<RegionView>> {
     if (view.type === 'refused') return view;
-    const { locked } = this.knowledge.memory(view.value);
-    if (locked.isDue()) void this.#loadLockedKeys(context, locked);
+    this.countRequest(context, view.value);
     const preparing = this.knowledge.prepare(view.value);
     return preparing === undefined ? view : preparing.then(() => this.storage.view(context));
+  }
+
+  /** Has a leader learn its region's locks once the region has had enough requests. */
+  countRequest(context: kvrpcpb.Context, view: RegionView): void {
+    const { locked } = this.knowledge.memory(view);
+    if (locked.isDue()) void this.#loadLockedKeys(context, locked);
   }
 
   async change<Response extends Answer>(
@@ -365,11 +363,11 @@ export class RegionSteps {
   }
 }
 
-function assertSound({ locked, states, unlocked }: RecordChanges, held: HeldKeys, response: Answer): void {
+function assertSound({ heads, locked, unlocked }: RecordChanges, held: HeldKeys, response: Answer): void {
   assert(response.regionError === undefined, 'a refused request changes no record');
   assert(locked.length === 0 || unlocked.length === 0, 'a step either takes locks or ends them');
   const isHeld = (name: string): boolean => held.holds(name);
-  const areHeld = locked.every(isHeld) && unlocked.every(isHeld) && states.every(({ name }) => isHeld(name));
+  const areHeld = locked.every(isHeld) && unlocked.every(isHeld) && heads.keys().every(isHeld);
   assert(areHeld, 'a step locks, unlocks and commits only keys whose latches it holds');
 }
 

@@ -1,15 +1,14 @@
 import type { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import { holdsKey, type IndexRows } from '@flotilla/txn-format';
-import type { HeldKeys, Latches } from './latches.ts';
+import { clusterKeyOf, holdsKey, type IndexRows } from '@flotilla/txn-format';
+import type { HeldKeys } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
-import type { KnownKeys } from './memory/known-keys.ts';
-import { noHead, type PageHeads } from './memory/page-heads.ts';
+import type { PageHeads } from './memory/page-heads.ts';
 import type { LeaderMemory } from './memory/region-knowledge.ts';
+import { noHead } from './records/head-record.ts';
 import { type Histories, KeyRecords } from './records/key-records.ts';
-import type { KnownKey } from './records/key-state.ts';
 import { RecordChanges } from './records/record-changes.ts';
 import type { RegionView } from './region-storage.ts';
 import type { ShortcutHits } from './transaction-stats.ts';
@@ -37,23 +36,12 @@ export interface IndexCheck {
 /** What the requests of one store share. */
 export interface SharedState {
   readonly hooks: IndexCheck;
-  readonly known: KnownKeys;
-  readonly latches: Latches;
   readonly searches: CommitSearches;
   readonly limits: TransactionLimits;
   readonly hits: ShortcutHits;
 }
 
-const noRecords: KnownKey = {
-  commit: 0n,
-  rollback: 0n,
-  form: 'bare',
-  lock: undefined,
-  writePosition: 0,
-  writeBytes: 0,
-};
-
-type ScopeMemory = Pick<LeaderMemory, 'locked'> & { readonly conversion: { readonly isDone: boolean } };
+type ScopeMemory = Pick<LeaderMemory, 'locked' | 'rows'> & { readonly conversion: { readonly isDone: boolean } };
 
 /**
  * The records that one request reads and changes. The keys that it changes are latched, so that nobody else changes them meanwhile.
@@ -61,7 +49,6 @@ type ScopeMemory = Pick<LeaderMemory, 'locked'> & { readonly conversion: { reado
  * Invariant: every key lies in the view's region.
  */
 export class RequestScope implements Histories {
-  readonly changes = new RecordChanges();
   /** Versions up to here may have been collected; 0 when none ever were. */
   readonly safePoint: bigint;
   /** Questions that got a provisional answer. If there are any, the decision is void: it is made again after their search. */
@@ -74,6 +61,7 @@ export class RequestScope implements Histories {
   readonly #held: HeldKeys | undefined;
   readonly #heads: PageHeads | undefined;
   #kept: Map<string, KeyRecords> | undefined;
+  #changes: RecordChanges | undefined;
 
   constructor(
     view: RegionView,
@@ -91,6 +79,11 @@ export class RequestScope implements Histories {
     this.safePoint = safePoint;
   }
 
+  get changes(): RecordChanges {
+    this.#changes ??= new RecordChanges();
+    return this.#changes;
+  }
+
   get maxWalkedVersions(): number {
     return this.#shared.limits.walkedVersions;
   }
@@ -105,12 +98,8 @@ export class RequestScope implements Histories {
 
   /** A key's records as they were before the step, even if they are kept. */
   storedRecords(key: Uint8Array, name: string): KeyRecords {
-    const head = this.#heads?.get(name);
-    if (head === undefined || !this.#held?.holds(name)) return this.#recordsOf(key, name, this.#stateOf(name));
-    this.#shared.hits.pageHeads += 1;
-    // Every key that has a lock has a head.
-    if (head === noHead) return this.#recordsOf(key, name, noRecords);
-    return this.#recordsOf(key, name, undefined, head);
+    assert(this.holdsKey(key), 'a request reads and changes only keys of its region');
+    return new KeyRecords(key, name, this.#view, this, this.#headInPage(name) ?? this.#cachedHead(key, name));
   }
 
   /** Has `records` give these from now on, so that later decisions of the step see the key's newest commit. */
@@ -161,16 +150,9 @@ export class RequestScope implements Histories {
     return this.#shared.hooks.catalogRefusal(records, value);
   }
 
-  knownWrite(known: KnownKey): Uint8Array | undefined {
-    const write = this.#shared.known.writeOf(known);
-    if (write !== undefined) this.#shared.hits.knownWrites += 1;
-    return write;
-  }
-
-  /** Keeps for later requests what a read has loaded, unless a write to the key may be under way. */
-  remember({ loadedState, name }: KeyRecords): void {
-    const { known, latches } = this.#shared;
-    if (loadedState !== undefined && !latches.isHeld(name)) known.note(name, this.#view, loadedState);
+  /** Keeps for later requests what a read has loaded. */
+  remember({ loadedHead, name }: KeyRecords): void {
+    if (loadedHead !== undefined) this.#memory.rows.remember(name, loadedHead);
   }
 
   commitAmongOlder(clusterKey: Uint8Array, start: bigint, upTo: bigint): bigint {
@@ -189,21 +171,25 @@ export class RequestScope implements Histories {
     this.#shared.searches.forget(this.#keyId(clusterKey), start);
   }
 
-  #recordsOf(key: Uint8Array, name: string, known: KnownKey | undefined, head?: Uint8Array): KeyRecords {
-    assert(this.holdsKey(key), 'a request reads and changes only keys of its region');
-    return new KeyRecords(key, name, this.#view, this, known, head);
-  }
-
   #nameOf(key: Uint8Array): string {
     return this.#held?.nameOf(key) ?? keyText(key);
   }
 
-  /** A key's state, if the leader has that in memory. */
-  #stateOf(name: string): KnownKey | undefined {
-    const { hits, known } = this.#shared;
-    const state = known.get(name, this.#view);
-    if (state !== undefined) hits.knownKeys += 1;
-    return state;
+  #headInPage(name: string): Uint8Array | undefined {
+    const head = this.#heads?.get(name);
+    if (head === undefined || !this.#held?.holds(name)) return undefined;
+    this.#shared.hits.pageHeads += 1;
+    return head;
+  }
+
+  #cachedHead(key: Uint8Array, name: string): Uint8Array | undefined {
+    const { hits, limits } = this.#shared;
+    const head = this.#memory.rows.head(name);
+    if (head === undefined) return undefined;
+    hits.rowHeads += 1;
+    const stored = limits.auditsRows > 0 ? (this.#view.get('write', clusterKeyOf(key)) ?? noHead) : head;
+    assert(stored === head || compareKeys(stored, head) === 0, 'a cached head equals the applied one');
+    return head;
   }
 
   #keyId(clusterKey: Uint8Array): string {

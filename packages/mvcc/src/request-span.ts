@@ -51,7 +51,7 @@ export function spanOfKeys(one: Uint8Array, others: readonly Uint8Array[]): KeyS
 }
 
 /** Each get of a request counts for its own key. A cut between gets costs them no round trip, since regions are read side by side. */
-export function spanOfGet(_gets: readonly kvrpcpb.GetRequest[], { key }: kvrpcpb.GetRequest): KeySpan {
+export function spanOfKey(_keys: readonly Uint8Array[], key: Uint8Array): KeySpan {
   return spanOfRequest([], key);
 }
 

@@ -6,14 +6,16 @@ import { laterOf, leaderTimestamp } from '@flotilla/txn-format';
 import { AnswerRoom } from './answer-room.ts';
 import { CommitWait } from './commit-wait.ts';
 import { ConfirmedSnapshots } from './confirmed-snapshots.ts';
+import { DirectReads } from './direct-reads.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
-import { followRow, followRows, readAsLeader } from './indexes/followed-rows.ts';
+import { followRow, readAsLeader, withFollowed } from './indexes/followed-rows.ts';
 import type { TransactionLimits } from './limits.ts';
 import { checkRegion } from './region-check.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { RegionOutcome, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
-import { spanOfGet, spanOfScan } from './request-span.ts';
+import { spanOfKey, spanOfScan } from './request-span.ts';
+import { scanShort } from './row-scans/short-scan.ts';
 import { readFarBack, readKey } from './steps/read.ts';
 import type { TransactionCounts } from './transaction-stats.ts';
 import { expiryBoundOf, isExpiredBy, type Scanned, type Scanner, scanHere } from './view-scan.ts';
@@ -49,6 +51,7 @@ const noAnswers: Answers = { gets: none, scans: none };
  * clock is behind does not bring the entry back. Only a lock or a reservation on the entry puts that commit off.
  */
 export class SnapshotReads {
+  readonly direct: DirectReads;
   readonly #steps: RegionSteps;
   readonly #writer: EntryWriter;
   readonly #confirmed: ConfirmedSnapshots;
@@ -59,6 +62,7 @@ export class SnapshotReads {
     this.#steps = steps;
     this.#writer = writer;
     this.#confirmed = new ConfirmedSnapshots(steps);
+    this.direct = new DirectReads(steps, this.#confirmed);
   }
 
   async get(request: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse> {
@@ -113,11 +117,12 @@ export class SnapshotReads {
   async #read(reads: Reads): Promise<Answers> {
     const steps = this.#steps;
     const { context, gets, scans } = reads;
-    let seen = checkRegion(steps.storage, context, { keys: gets.map(({ key }) => key), ranges: scans });
+    const keys = gets.map(({ key }) => key);
+    let seen = checkRegion(steps.storage, context, { keys, ranges: scans });
     if (seen.type === 'refused') return refusal(seen.error);
-    if (gets.length > 0) seen.value.meter?.noteRequest('read', gets, spanOfGet);
+    if (gets.length > 0) seen.value.meter?.noteRequest('read', keys, spanOfKey);
     if (scans.length > 0) seen.value.meter?.noteRequest('scan', scans, spanOfScan);
-    const names = gets.map(({ key }) => keyText(key));
+    const names = keys.map(keyText);
     const waiting = this.#awaitSnapshots(reads, names, seen.value);
     if (waiting !== undefined) {
       const regionError = await waiting;
@@ -248,10 +253,10 @@ export class SnapshotReads {
     view: RegionView,
     wait?: CommitWait,
   ): Promise<kvrpcpb.ScanResponse> {
-    const { context, limits, scanner = scanHere, seesExpired = false } = reads;
+    // The scans that see expired entries run in the background, and are to learn the runs of deleted keys.
+    const { context, limits, seesExpired = false, scanner = seesExpired ? scanHere : scanShort } = reads;
     const steps = this.#steps;
     const { create } = kvrpcpb.ScanResponse;
-    const { version } = request;
     const { tombstones } = steps.knowledge.memory(view);
     const expired: Uint8Array[] = [];
     const expiredUpToMs = seesExpired ? Number.NEGATIVE_INFINITY : expiryBoundOf(request, steps.nowMs());
@@ -259,10 +264,7 @@ export class SnapshotReads {
     if (tombstones.takeLearned()) this.#saveTombstoneRuns(context);
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
     if (regionError !== undefined) return create({ regionError });
-    if ((request.withCatalog === true || request.withEntries === true) && response.regionError === undefined) {
-      const readEntry = readAsLeader(steps, context, version);
-      response = { ...response, followed: followRows({ hits: steps.hits, limits }, request, response, readEntry) };
-    }
+    response = withFollowed(steps, context, limits, request, response);
     const isBlocked = response.pairs.some(({ error }) => error !== undefined);
     return isBlocked && wait !== undefined ? this.#scanPastCommits(request, response, reads, wait) : response;
   }

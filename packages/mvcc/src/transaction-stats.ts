@@ -34,6 +34,8 @@ export interface TransactionStats {
   readonly heldClaims?: number;
   /** The memory of the column cache. */
   readonly columnCacheBytes?: number;
+  /** The memory of the row cache. */
+  readonly rowCacheBytes?: number;
   /** How often each shortcut was taken. */
   readonly shortcutHits: Readonly<ShortcutHits>;
 }
@@ -41,9 +43,10 @@ export interface TransactionStats {
 /** A counter at 0 for each shortcut. */
 export function createShortcutHits() {
   return {
-    /** Keys whose state came from `KnownKeys`, and write records that did. */
-    knownKeys: 0,
-    knownWrites: 0,
+    /** Single heads that came from the row cache, scans that it answered, and pages that were loaded for it. */
+    rowHeads: 0,
+    rowScans: 0,
+    rowPages: 0,
     /** Keys whose lock `LockedKeys` saved looking for. */
     lockedKeys: 0,
     /** Keys whose head came from `PageHeads`. */
@@ -95,7 +98,13 @@ export type ShortcutHits = ReturnType<typeof createShortcutHits>;
 
 type Counter = Exclude<
   keyof TransactionStats,
-  'latchedKeys' | 'waitingClients' | 'longestLockWaitSeconds' | 'heldClaims' | 'columnCacheBytes' | 'shortcutHits'
+  | 'latchedKeys'
+  | 'waitingClients'
+  | 'longestLockWaitSeconds'
+  | 'heldClaims'
+  | 'columnCacheBytes'
+  | 'rowCacheBytes'
+  | 'shortcutHits'
 >;
 
 /** Counts the outcomes of requests, by their responses. */

@@ -3,6 +3,7 @@ import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { BackgroundScans } from './background-scans.ts';
+import type { DirectReads } from './direct-reads.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
 import { StoreSweepers } from './entries/store-sweepers.ts';
 import { EntryStore } from './entry-store.ts';
@@ -75,6 +76,8 @@ export class TransactionStore {
   readonly time: SchedulerTime | undefined;
   /** The calls that only collections have. */
   readonly entries: EntryStore;
+  /** The reads of a client in this process. */
+  readonly direct: DirectReads;
   /** The reads that any replica answers. */
   readonly nearby: NearbyReads;
   /** The sizes of collections and indexes. */
@@ -133,6 +136,7 @@ export class TransactionStore {
     const writer = new EntryWriter(this.#steps);
     this.#prewrites = new Prewrites(this.#steps, this.#counts, (request) => this.awaitUnlock(request));
     this.#reads = new SnapshotReads(this.#steps, writer, this.#counts);
+    this.direct = this.#reads.direct;
     const worker = kvEngine && openPushdownWorker(pushdownWorker, kvEngine, runtime);
     this.#pushdown = new RegionPushdown(this.#steps, this.#reads, worker);
     this.#backgroundScans = new BackgroundScans(this.#reads, this.#steps);
@@ -161,7 +165,7 @@ export class TransactionStore {
     this.nearby.close();
     this.#backgroundScans.close();
     this.#garbageCollector.close();
-    this.#steps.knowledge.closeColumns();
+    this.#steps.knowledge.close();
     this.#arbiter?.close();
     void this.#pushdown.close();
   }
@@ -181,6 +185,7 @@ export class TransactionStore {
       this.#reservations.forget(regionId);
       this.#steps.waiters.forget(regionId);
       this.#steps.knowledge.forgetGarbage(regionId);
+      this.#steps.knowledge.forgetRows(regionId);
       this.#steps.knowledge.forgetColumns(regionId);
     }
     this.#steps.waiters.wakeAll();
@@ -196,6 +201,7 @@ export class TransactionStore {
       longestLockWaitSeconds: (this.lockDiagnostics.longestWait()?.forMs ?? 0) / 1_000,
       heldClaims: this.#reservations.heldCount,
       columnCacheBytes: this.#steps.knowledge.columnBudget.bytes,
+      rowCacheBytes: this.#steps.knowledge.rowBudget.bytes,
       shortcutHits: { ...hits },
     };
   }
@@ -448,6 +454,8 @@ export class TransactionStore {
     const decide = ({ changes }: RequestScope, view: RegionView) => {
       const { tombstones, savedTombstones } = this.#steps.knowledge.memory(view);
       this.#backgroundScans.forget(view.regionId);
+      // Keys that are absent have rows too, and are the bounds of pages.
+      this.#steps.knowledge.forgetRows(view.regionId);
       // A chunk has the keys and fields of deleted rows until it is made again.
       this.#steps.knowledge.forgetColumns(view.regionId);
       tombstones.clear();

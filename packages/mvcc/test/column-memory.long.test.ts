@@ -1,6 +1,4 @@
 // What chunks count against the budget, beside what V8 holds for them.
-import v8 from 'node:v8';
-import vm from 'node:vm';
 import { keyText } from '@flotilla/region';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { storedValue, structuredContent } from '@flotilla/txn-format';
@@ -10,18 +8,7 @@ import { ChunkBuilder } from '../src/columns/chunk-rows.ts';
 import { ColumnBudget } from '../src/columns/column-budget.ts';
 import { type ColumnSource, RowReader } from '../src/columns/column-source.ts';
 import { keyOf } from './cached-store.ts';
-
-v8.setFlagsFromString('--expose-gc');
-const collect = vm.runInNewContext('gc') as () => void;
-v8.setFlagsFromString('--no-expose-gc');
-
-/** The second collection waits for the first to free its buffers. */
-function usedBytes(): number {
-  collect();
-  collect();
-  const { arrayBuffers, heapUsed } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
-}
+import { usedBytes } from './used-bytes.ts';
 
 const rows = 20_000;
 /** What the compiler and the test runner may allocate meanwhile. */

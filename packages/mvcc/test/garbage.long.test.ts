@@ -226,7 +226,7 @@ test('no snapshot changes and no garbage stays, whichever writes fail and whenev
       recordsPerStretch: oneOf(1, 99),
       garbageBlockBytes: oneOf(1, 300),
       garbageBytes: oneOf(3_000, 1e6, 1e6),
-      knownWriteBytes: 256,
+      rowBytes: 2_000,
       walkedVersions: oneOf(1, 9),
     };
     let leader = createLeader(engine, limits);

@@ -24,7 +24,7 @@ test.each([
   expect(error?.locked === undefined ? Buffer.from(value).toString() : 'locked').toBe(seen);
 });
 
-test('the commit of a lock replaces a version that the leader remembers without reading the database', async () => {
+test('the commit of a lock replaces a version that the leader remembers, and reads nothing but locks', async () => {
   const runtime = new SimulatedWorld(1).createRuntime('store');
   const engine = new MemoryEngine();
   const store = new TransactionStore({ storage: createEngineRegionStorage(engine), runtime });
@@ -36,7 +36,7 @@ test('the commit of a lock replaces a version that the leader remembers without 
   await write(10n);
   const reads = vi.spyOn(engine, 'getSync');
   await write(20n);
-  expect(reads).not.toHaveBeenCalled();
+  expect(reads.mock.calls.filter(([at]) => !Buffer.from(at).toString().startsWith('lock_'))).toEqual([]);
   const { value } = await store.get(kvrpcpb.GetRequest.create({ key, version: 15n }));
   expect(Buffer.from(value).toString()).toBe('at 10');
 });

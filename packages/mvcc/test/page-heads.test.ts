@@ -7,8 +7,9 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createEngineRegionStorage, type RegionStorage, TransactionStore } from '../src/index.ts';
 import { defaultTransactionLimits } from '../src/limits.ts';
-import { noHead, PageHeads } from '../src/memory/page-heads.ts';
+import { PageHeads } from '../src/memory/page-heads.ts';
 import { recordsOf } from '../src/records/engine-records.ts';
+import { noHead } from '../src/records/head-record.ts';
 import { emptyContext } from '../src/region-steps.ts';
 import type { RegionView } from '../src/region-storage.ts';
 

@@ -192,7 +192,7 @@ describe('a write that raft refuses', () => {
 
   test('leaves no key among those that may be locked', async () => {
     const { faults, lead } = createTwoRegions(bound);
-    const store = lead({ limits: { requestsBeforeLockedKeys: 1, knownKeys: 0 } });
+    const store = lead({ limits: { requestsBeforeLockedKeys: 1, rowBytes: 0 } });
     const request = kvrpcpb.GetRequest.create({ context: left, key, version: 1n });
     const skipsLock = async () => {
       const before = store.stats().shortcutHits?.lockedKeys;

@@ -228,7 +228,7 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   regionSnapshotMaxAgeMs: 300_000,
   maxPendingReads: 8192,
   soleReadsPerBurst: 256,
-  soleReadBurstMs: 1,
+  soleReadBurstMs: 4,
   maxApplyQueueBytes: 64 * mib,
   maxApplyBatchBytes: 4 * mib,
   applySyncBytes: 32 * mib,

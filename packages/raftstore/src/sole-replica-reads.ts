@@ -20,6 +20,7 @@ export class SoleReplicaReads {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   #readsLeft = 0;
   #burstEndsMs = 0;
+  #isBurstOver = false;
   #awaitsTurn = false;
   /** The reads that wait for the turn. */
   readonly #waiting: (() => void)[] = [];
@@ -50,7 +51,7 @@ export class SoleReplicaReads {
 
   /** Calls `retry` when the next burst begins, for a read that `run` has left because a burst was over. Returns false for any other command. */
   postpone(peer: Peer | undefined, request: raft_cmdpb.RaftCmdRequest, retry: () => void): boolean {
-    if (!this.#awaitsTurn || peer === undefined || !beginsWithRead(request) || !isServingAlone(peer)) return false;
+    if (!this.#isBurstOver || peer === undefined || !beginsWithRead(request) || !isServingAlone(peer)) return false;
     if (this.#waiting.length >= (peer.context.config.soleReadsPerBurst ?? 0)) return false;
     this.#waiting.push(retry);
     return true;
@@ -67,17 +68,20 @@ export class SoleReplicaReads {
 
   #takeFromBurst({ context: { config } }: Peer): boolean {
     const { clock, timers } = this.#runtime;
-    if (this.#awaitsTurn) return false;
-    this.#readsLeft -= 1;
-    if (this.#readsLeft >= 0 && clock.monotonicMs() < this.#burstEndsMs) return true;
+    if (!this.#awaitsTurn) timers.defer(() => this.#beginBurst(config));
     this.#awaitsTurn = true;
-    timers.defer(() => {
-      this.#awaitsTurn = false;
-      this.#readsLeft = config.soleReadsPerBurst ?? 0;
-      this.#burstEndsMs = clock.monotonicMs() + (config.soleReadBurstMs ?? 0);
-      for (const retry of this.#waiting.splice(0)) retry();
-    });
-    return false;
+    this.#readsLeft -= 1;
+    this.#isBurstOver ||= this.#readsLeft < 0 || clock.monotonicMs() >= this.#burstEndsMs;
+    return !this.#isBurstOver;
+  }
+
+  /** Each turn with reads is followed by a new burst, so that a steady load never waits. */
+  #beginBurst(config: Peer['context']['config']): void {
+    const { clock } = this.#runtime;
+    this.#awaitsTurn = this.#isBurstOver = false;
+    this.#readsLeft = config.soleReadsPerBurst ?? 0;
+    this.#burstEndsMs = clock.monotonicMs() + (config.soleReadBurstMs ?? 0);
+    for (const retry of this.#waiting.splice(0)) retry();
   }
 }
 

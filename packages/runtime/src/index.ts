@@ -70,6 +70,7 @@ export { keepPrivate } from './private-directory.ts';
 export type { Random } from './random.ts';
 export { realNextTick } from './real-timers.ts';
 export { isAbortSignal, isBuiltInError, isPlainObject, isUrl, viewInThisRealm } from './realms.ts';
+export { rejecting } from './rejecting.ts';
 export { followWaits, noteWait } from './request-waits.ts';
 export { type Look, pauseAfter, poll, type RepeatPlan, type RetryPlan, repeat, retry, retryPolicies } from './retry.ts';
 export { runBounded } from './run-bounded.ts';

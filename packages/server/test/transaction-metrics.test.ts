@@ -28,7 +28,7 @@ it('counts what transactions come to', async () => {
   expect(text).toMatch(/^flotilla_transactions_locked_keys_met_total 1$/m);
   expect(text).toMatch(/^flotilla_transactions_commits_total 1$/m);
   expect(text).toMatch(/^flotilla_transactions_conflicts_total 1$/m);
-  expect(text).toMatch(/^flotilla_transactions_shortcut_hits_total{shortcut="known_keys"} 3$/m);
+  expect(text).toMatch(/^flotilla_transactions_shortcut_hits_total{shortcut="row_heads"} 3$/m);
   expect(text).toMatch(/^flotilla_transactions_latched_keys 0$/m);
 });
 

@@ -71,7 +71,14 @@ export { type FirstScan, SnapshotReader } from './snapshot-reader.ts';
 export type { SnapshotUse } from './snapshot-use.ts';
 export { TimestampSource } from './timestamp-source.ts';
 export { ClientTransaction } from './transaction.ts';
-export type { EntryAccess, PairReader, Transaction, TransactionBody, WrittenValue } from './transaction-calls.ts';
+export type {
+  EntryAccess,
+  PairReader,
+  ProgramReader,
+  Transaction,
+  TransactionBody,
+  WrittenValue,
+} from './transaction-calls.ts';
 export {
   IndexMismatchError,
   type SchemaIssue,

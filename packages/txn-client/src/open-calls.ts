@@ -24,6 +24,20 @@ export class OpenCalls {
     while (this.#reads === 0 && this.#waiters.length > 0) this.#waiters.pop()?.();
   }
 
+  /**
+   * Resolves with the result of a read that was answered at once. The read stays under way until the code that is ready to run has run, so that
+   * the commit notices a forgotten await as it does with any other read.
+   */
+  handOver<Result>(timers: Timers, result: Result): Promise<Result> {
+    this.beginRead();
+    return new Promise((resolve) =>
+      afterContinuations(timers, () => {
+        this.endRead();
+        resolve(result);
+      }),
+    );
+  }
+
   /** Runs work on the writes after all earlier writes, and before later ones. Its failure reaches the next read, and the commit. */
   writeInTurn(work: () => Promise<void>): void {
     this.writing = Promise.all([this.writing]).then(work);
@@ -41,16 +55,16 @@ export class OpenCalls {
   async finish(timers: Timers, isWriting: () => boolean): Promise<TransactionError | undefined> {
     let writesBefore = Number.POSITIVE_INFINITY;
     for (let ended: readonly unknown[] = []; ;) {
+      if (this.hasReads) {
+        writesBefore = this.#writes;
+        await new Promise<void>((resolve) => this.#waiters.push(resolve));
+      }
       await new Promise<void>((resolve) => afterContinuations(timers, resolve));
       if (this.#writes > writesBefore || isWriting()) {
         const text = 'the transaction was to commit while one of its reads was under way, and a write followed';
         return new TransactionError('transactionEnded', `${text}; nothing is stored; was an await forgotten?`);
       }
-      if (this.hasReads) {
-        writesBefore = this.#writes;
-        await new Promise<void>((resolve) => this.#waiters.push(resolve));
-        continue;
-      }
+      if (this.hasReads) continue;
       if (this.locking === ended[0] && this.writing === ended[1]) return undefined;
       ended = [this.locking, this.writing];
       await Promise.allSettled(ended);

@@ -1,6 +1,14 @@
 import { types } from 'node:util';
 import { compareKeys, keyText, prefixEnd, successorOf } from '@flotilla/region';
-import { type KnownOptions, optionsFlawOf, rangeFlawOf, runBounded, type Steps, withOwnBytes } from '@flotilla/runtime';
+import {
+  type KnownOptions,
+  optionsFlawOf,
+  rangeFlawOf,
+  rejecting,
+  runBounded,
+  type Steps,
+  withOwnBytes,
+} from '@flotilla/runtime';
 import { type Condition, matcherOf, type Totals } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
@@ -60,6 +68,8 @@ export interface ViewOptions {
   readonly reads?: ReadNotes | undefined;
   /** Holds the versions of a snapshot. Those of a transaction are held until it ends. */
   readonly use?: SnapshotUse | undefined;
+  /** Gives the caller the result of a read that was answered at once. Without this, the result is a resolved promise. */
+  readonly handOver?: (<T>(result: T) => Promise<T>) | undefined;
   /** Runs what may fail. */
   readonly guard: <T>(work: () => Promise<T>) => Promise<T>;
 }
@@ -87,6 +97,10 @@ function isAtHand(known: Known): known is BytePair | undefined {
   return known !== 'unread' && !types.isPromise(known);
 }
 
+function isUnread(known: Known): boolean {
+  return known === 'unread';
+}
+
 /** Reads a snapshot together with the reader's own writes. */
 export class ViewReader<Data> implements ReadView<Data> {
   #reader: SnapshotReader;
@@ -110,16 +124,19 @@ export class ViewReader<Data> implements ReadView<Data> {
     return this.#options.config.scanPagePairs;
   }
 
-  async get(data: DataInput, options?: unknown): Promise<Data | undefined> {
-    checkOptionsOf.get(options);
-    const [pair] = await this.readPairs([this.#keyOf(data)]);
-    return pair && this.#codec.decode(pair.value);
+  get(data: DataInput, options?: unknown): Promise<Data | undefined> {
+    return rejecting(() => {
+      checkOptionsOf.get(options);
+      return this.readFor([this.#keyOf(data)], ([pair]) => pair && this.#codec.decode(pair.value));
+    });
   }
 
-  async getMany(keys: Many<DataInput>, options?: unknown): Promise<(Data | undefined)[]> {
-    checkOptionsOf.getMany(options);
-    const pairs = await this.readPairs(Array.from(checkedIterable('keys', keys), (key) => this.#keyOf(key)));
-    return pairs.map((pair) => pair && this.#codec.decode(pair.value));
+  getMany(keys: Many<DataInput>, options?: unknown): Promise<(Data | undefined)[]> {
+    return rejecting(() => {
+      checkOptionsOf.getMany(options);
+      const stored = Array.from(checkedIterable('keys', keys), (key) => this.#keyOf(key));
+      return this.readFor(stored, (pairs) => pairs.map((pair) => pair && this.#codec.decode(pair.value)));
+    });
   }
 
   scan(options?: ScanOptions): AsyncGenerator<Pair<Data>>;
@@ -276,10 +293,23 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   /** Reads keys as they are stored. The reader's own writes count as they are at the call. */
   readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
+    return this.readFor(keys, (pairs) => pairs);
+  }
+
+  /** As `readPairs`, but resolves with what `resultOf` makes of the pairs, which saves the caller a promise. What that throws may be thrown at once. */
+  readFor<Result>(keys: readonly Uint8Array[], resultOf: (pairs: (BytePair | undefined)[]) => Result): Promise<Result> {
+    const { guard, handOver, time } = this.#options;
     const known = keys.map((key) => this.#knownOf(key));
-    if (known.every(isAtHand)) return Promise.resolve(known);
-    const isAllUnread = known.every((one) => one === 'unread');
-    return this.#options.guard(() => (isAllUnread ? this.#fetch(keys) : this.#fetchRest(keys, known)));
+    if (known.every(isAtHand)) return Promise.resolve(resultOf(known));
+    const unread = known.every(isUnread) ? keys : keys.filter((_, at) => known[at] === 'unread');
+    let place = -1;
+    for (const pair of unread.length === 0 ? [] : this.#reader.pairsAtOnce(unread, time)) {
+      place = known.indexOf('unread', place + 1);
+      known[place] = pair;
+    }
+    if (known.every(isAtHand)) return handOver?.(resultOf(known)) ?? Promise.resolve(resultOf(known));
+    const isAllUnread = known.every(isUnread);
+    return guard(() => (isAllUnread ? this.#fetch(keys) : this.#fetchRest(keys, known))).then(resultOf);
   }
 
   #knownOf(key: Uint8Array): Known {

@@ -1,14 +1,21 @@
 import { type CallOptions, firstChoice } from '@flotilla/client';
-import type { Admission, CachedRegion, RegionCaller, RegionDirectory, RegionResponse } from '@flotilla/client/routing';
+import type {
+  Admission,
+  CachedRegion,
+  RegionAnswer,
+  RegionCaller,
+  RegionDirectory,
+  RegionResponse,
+} from '@flotilla/client/routing';
 import { weightOf } from '@flotilla/client/routing';
-import { kvrpcpb, type MethodDefinition, type metapb } from '@flotilla/protocol';
+import { kvrpcpb, type MethodDefinition, type metapb, tinykvpb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import { clusterKeyOf } from '@flotilla/txn-format';
 import { Batching } from './batching.ts';
 import type { CallTime } from './call-time.ts';
 import { sessionOf } from './nearby/nearby-session.ts';
 import type { ReadFloor } from './nearby/read-floor.ts';
-import { noteAnswer } from './nearby/seen-answers.ts';
+import { noteAnswer, noteGet } from './nearby/seen-answers.ts';
 
 /** A request for the regions of some items' keys. */
 export interface GroupRequest<Item, Request, Response> {
@@ -80,6 +87,30 @@ export class RegionRequests {
 
   get admission(): Admission {
     return this.#caller.admission;
+  }
+
+  /** Whether `getAtOnce` and `scanAtOnce` may answer anything. */
+  get readsAtOnce(): boolean {
+    return this.#caller.hasLeaderReads && this.#detour === undefined;
+  }
+
+  /** The answers for the first keys, as far as a leader in this process has them at once. There is at least one key. */
+  getAtOnce(keys: readonly Uint8Array[], version: bigint): readonly kvrpcpb.GetResponse[] {
+    const leader = this.#caller.localLeaderOf(clusterKeyOf(keys[0] as Uint8Array));
+    const answers = leader?.reads.get(leader.context, keys, version) ?? [];
+    answers.forEach((answer, at) => {
+      noteGet(this.#floor, { key: keys[at] as Uint8Array, version }, answer);
+    });
+    return answers;
+  }
+
+  /** Scans in the region of a key of the cluster, if a leader in this process has the answer at once. */
+  scanAtOnce(clusterKey: Uint8Array, scan: kvrpcpb.ScanRequest): RegionAnswer<kvrpcpb.ScanResponse> | undefined {
+    const leader = this.#caller.localLeaderOf(clusterKey);
+    const response = leader?.reads.scan({ ...scan, context: leader.context });
+    if (leader === undefined || response === undefined) return undefined;
+    noteAnswer(this.#floor, tinykvpb.TinyKv.kvScan, scan, response);
+    return { region: leader.region, response };
   }
 
   /** Asks the region of one user's key. */

@@ -1,7 +1,7 @@
 import { currentCall, during } from '@flotilla/client';
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyBefore } from '@flotilla/region';
-import { type Steps, TimeSlice } from '@flotilla/runtime';
+import { afterContinuations, type Steps, TimeSlice } from '@flotilla/runtime';
 import {
   clusterKeyOf,
   leaderTimestamp,
@@ -162,6 +162,19 @@ export class SnapshotReader {
       }
     }
     return pairs;
+  }
+
+  /** The pairs of the first keys, as far as a leader in this process has them at once. There is at least one key. */
+  pairsAtOnce(keys: readonly Uint8Array[], timeOfCall: () => CallTime): readonly (BytePair | undefined)[] {
+    if (!this.#readsAtOnce || timeOfCall().ended !== undefined) return noPairs;
+    const first = keys.length <= maxBatchGets ? keys : keys.slice(0, maxBatchGets);
+    const answers = this.#deps.requests.getAtOnce(first, this.version);
+    return answers.map((answer, at) => this.#pairOf(keys[at] as Uint8Array, answer));
+  }
+
+  /** Only a snapshot that has its timestamp is read so. */
+  get #readsAtOnce(): boolean {
+    return this.#deps.requests.readsAtOnce && !this.isEnded && this.version > 0n && this.version < leaderTimestamp;
   }
 
   #ask(keys: readonly Uint8Array[], time: CallTime): Promise<kvrpcpb.GetResponse[]> {
@@ -410,8 +423,7 @@ export class SnapshotReader {
       pastLeadMs,
       waitMs,
     });
-    if (selection === undefined && !isLong)
-      return askInOrder(page, (key) => during('leader', this.#reads.scan(key, request, time)));
+    if (selection === undefined && !isLong) return askInOrder(page, (key) => this.#scan(key, request, time));
     const isPlain = withEntries !== true && withCatalog !== true && maxLockWaitMs === undefined;
     return askInOrder(page, async (key) => {
       const mayPushDown = selection !== undefined || isPlain;
@@ -426,6 +438,13 @@ export class SnapshotReader {
         : undefined;
       return answer ?? this.#scanInstead(key, request, selection, time);
     });
+  }
+
+  #scan(key: Uint8Array, request: kvrpcpb.ScanRequest, time: CallTime): Promise<ScanAnswer> {
+    const { requests, runtime } = this.#deps;
+    const answer = this.#readsAtOnce && time.ended === undefined ? requests.scanAtOnce(key, request) : undefined;
+    if (answer === undefined) return during('leader', this.#reads.scan(key, request, time));
+    return new Promise((resolve) => afterContinuations(runtime.timers, () => resolve(answer)));
   }
 
   /** Reads the beginning of a pushdown scan's page by a scan. */
@@ -494,5 +513,6 @@ function hasError({ error }: kvrpcpb.GetResponse): boolean {
   return error !== undefined;
 }
 
+const noPairs: readonly never[] = [];
 const noLocks: readonly bigint[] = [];
 const noKey = new Uint8Array(0);

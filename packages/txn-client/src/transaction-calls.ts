@@ -30,13 +30,16 @@ export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPage' | 'r
     >
   >;
 
+/** The reader of a program's snapshot or transaction. */
+export type ProgramReader = PairReader & Pick<ViewReader<unknown>, 'readFor'>;
+
 /** What a transaction can put under a key. */
 export type WrittenValue = Uint8Array | DependentValue;
 
 /** Reads, writes and locks the stored keys of collections in one transaction. */
 export interface EntryAccess {
   /** A promise while values that were written before are still being checked. The reader shows the patches of the keys that are named, or lie in the range, and so reads those keys. */
-  readonly reader: (of?: KeysOrRange) => PairReader | Promise<PairReader>;
+  readonly reader: (of?: KeysOrRange) => ProgramReader | Promise<ProgramReader>;
   /** `name` is the key's `keyText`, if the caller has that. A dependent value makes the transaction read the key, after its earlier writes. */
   write(key: Uint8Array, value: WrittenValue | Promise<WrittenValue> | undefined, name?: string): void;
   patch?(key: Uint8Array, patch: KeyPatch): void;

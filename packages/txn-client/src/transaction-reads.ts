@@ -255,6 +255,7 @@ export class TransactionReads<Data> {
       time: () => run.time(),
       writes: run.writes,
       reads: this.#noted ?? outerRead,
+      handOver: (result) => run.open.handOver(run.deps.runtime.timers, result),
       guard: (read) => {
         run.open.beginRead();
         return read().then(succeed, fail);

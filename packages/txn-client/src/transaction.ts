@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { during } from '@flotilla/client';
 import { keyText } from '@flotilla/region';
-import { type CloseOptions, closeOptionCheck } from '@flotilla/runtime';
+import { type CloseOptions, closeOptionCheck, rejecting } from '@flotilla/runtime';
 import type { BeginOptions, LockOptions } from './begin-options.ts';
 import type { BytePair } from './byte-pair.ts';
 import { checkedIterable, type Many } from './checked-iterable.ts';
@@ -16,7 +16,7 @@ import type { KeysOrRange } from './patch-buffer.ts';
 import type { KeyPatch } from './patched-key.ts';
 import { ownScanOptions, type Pair, type ScanOptions } from './read-view.ts';
 import type { ReadRange, UsedKeys } from './reserved-keys.ts';
-import type { EntryAccess, PairReader, Transaction, WrittenValue } from './transaction-calls.ts';
+import type { EntryAccess, ProgramReader, Transaction, WrittenValue } from './transaction-calls.ts';
 import { TransactionEnd } from './transaction-end.ts';
 import type { TransactionError } from './transaction-error.ts';
 import { TransactionReads } from './transaction-reads.ts';
@@ -71,12 +71,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return this.#run.state.type === 'committed' ? this.#run.state : undefined;
   }
 
-  async get(key: DataInput, options?: unknown): Promise<Data | undefined> {
-    return this.#reads.view().get(key, options);
+  get(key: DataInput, options?: unknown): Promise<Data | undefined> {
+    return rejecting(() => this.#reads.view().get(key, options));
   }
 
-  async getMany(keys: Many<DataInput>, options?: unknown): Promise<(Data | undefined)[]> {
-    return this.#reads.view().getMany(keys, options);
+  getMany(keys: Many<DataInput>, options?: unknown): Promise<(Data | undefined)[]> {
+    return rejecting(() => this.#reads.view().getMany(keys, options));
   }
 
   scan(options?: ScanOptions): AsyncGenerator<Pair<Data>>;
@@ -274,7 +274,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   /** The reader of entries, once the earlier writes are in place and the patched keys among `of` have their previews. */
-  #readerOf(of: KeysOrRange | undefined): PairReader | Promise<PairReader> {
+  #readerOf(of: KeysOrRange | undefined): ProgramReader | Promise<ProgramReader> {
     const { open, patches } = this.#run;
     if (this.#hasPatches && of !== undefined) {
       if (open.writing !== undefined || patches.behind(of).length > 0) {

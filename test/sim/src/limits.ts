@@ -29,7 +29,7 @@ const engine: Record<keyof EngineLimits, Choices> = {
 
 const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
   soleReadsPerBurst: { off: 0, tiny: [2, 8] },
-  // Long instead of tiny: the reads of a seed are too far apart to share the default's millisecond.
+  // Long instead of tiny: the reads of a seed are too far apart to share the default's milliseconds.
   soleReadBurstMs: { tiny: [60_000] },
   maxTransferLagEntries: { tiny: [8, 16], isRare: true },
 };
@@ -37,10 +37,14 @@ const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
 const transaction: {
   readonly [Name in keyof TransactionLimits]: Choices;
 } = {
-  knownKeys: { off: 0, tiny: [1, 2, 6] },
-  knownLocks: { tiny: [1, 2] },
-  knownKeysPerCommit: { tiny: [1, 2], isRare: true },
-  knownWriteBytes: { off: 0, tiny: [128, 256, 512] },
+  rowBytes: { off: 0, tiny: [700, 5_000, 12_000] },
+  rowsPerCommit: { tiny: [1, 2], isRare: true },
+  rowsPerPage: { tiny: [2, 3, 6] },
+  leastRowsPerLoad: { tiny: [1, 2] },
+  rowsPerScan: { off: 0, tiny: [1, 4] },
+  detoursPerScan: { tiny: [0, 1, 4] },
+  // More instead of tiny: the default audits nothing.
+  auditsRows: { tiny: [1], loadsDisk: true },
   lockedKeys: { off: 0, tiny: [4, 16] },
   requestsBeforeLockedKeys: { tiny: [1, 3] },
   savedDeadRanges: { off: 0, tiny: [1, 2] },

@@ -10,6 +10,9 @@ export interface NameRange {
   readonly to: string;
 }
 
+/** Follows every `keyText`. */
+export const endOfNames = '\u0100';
+
 /**
  * Gathers all commits of a range up to a timestamp, and lowers that timestamp whenever there are twice as many as wanted. Where a large
  * transaction leaves too many even so, it lowers the end of the range.

@@ -1,5 +1,4 @@
 import { compareKeys, keyText } from '@flotilla/region';
-import { noHead } from '../memory/page-heads.ts';
 import { type DeadVersion, deletionsOf } from '../records/garbage.ts';
 import { KeyVersions } from '../records/key-versions.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
@@ -90,8 +89,7 @@ export class Removal {
       const { isCurrent } = heads;
       for (const cut of cuts) {
         const name = keyText(cut.key);
-        const head = isCurrent ? heads.get(name) : undefined;
-        const versions = new KeyVersions(cut.key, view, {}, undefined, head === noHead ? undefined : head);
+        const versions = new KeyVersions(cut.key, name, view, isCurrent ? heads.get(name) : undefined);
         const isLocked = () => scope.mayBeLocked(name) && view.get('lock', versions.clusterKey) !== undefined;
         applyCut(cut, versions, isLocked, changes);
       }
@@ -108,7 +106,7 @@ export class Removal {
     const promotions = this.#promotions.splice(0);
     const keys = promotions.map(({ key }) => key);
     const promote = (changes: RecordChanges, view: RegionView): void => {
-      for (const key of keys) new KeyVersions(key, view, {}).promote(changes);
+      for (const key of keys) new KeyVersions(key, keyText(key), view).promote(changes);
     };
     try {
       await this.#region.change(keys, promote, true);

@@ -68,7 +68,7 @@ function removePage(
         leavesRecords = true;
         continue;
       }
-      changes.delete('write', records.clusterKey);
+      records.deleteHead(changes);
       if (records.markedExpiry !== undefined) records.deleteMark(changes);
     }
     // These rows go without a commit, so no chunk hears of them.

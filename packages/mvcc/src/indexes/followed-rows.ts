@@ -1,11 +1,12 @@
 // A store adds to the rows of a lookup the keys to which they lead, so that the client need not ask for them.
 
 import { kvrpcpb } from '@flotilla/protocol';
-import { successorOf } from '@flotilla/region';
+import { keyText, successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { holdsKey, targetsOfRows } from '@flotilla/txn-format';
 import { bytesOfPair } from '../key-error.ts';
 import type { RegionSteps } from '../region-steps.ts';
+import type { RegionView } from '../region-storage.ts';
 import { readKey } from '../steps/read.ts';
 
 /** Reads a key in the lookup's snapshot without a wait. A key for which it gives `undefined` is left to a get of the client. */
@@ -37,17 +38,36 @@ export function followRows(
   return readTargets(store, targetsOfRows({ start, end }, rows, withCatalog), read);
 }
 
+/** A leader's response to a scan, with the keys that the scan asks to be followed. */
+export function withFollowed(
+  steps: RegionSteps,
+  context: kvrpcpb.Context,
+  limits: Store['limits'],
+  request: kvrpcpb.ScanRequest,
+  response: kvrpcpb.ScanResponse,
+): kvrpcpb.ScanResponse {
+  if ((request.withCatalog !== true && request.withEntries !== true) || response.regionError !== undefined)
+    return response;
+  const read = readAsLeader(steps, context, request.version);
+  return { ...response, followed: followRows({ hits: steps.hits, limits }, request, response, read) };
+}
+
 /**
  * How a leader reads the keys of its region. The request has raised the max read timestamp to `version` and has been confirmed, so each key
  * is read as a get would read it. A key for which a get would have to wait, or to write, is left to that get. The result serves for one turn.
  */
 export function readAsLeader(steps: RegionSteps, context: kvrpcpb.Context, version: bigint): ReadAtOnce {
   const view = steps.withSafePoint(steps.storage.view(context));
-  if (view.type === 'refused') return () => undefined;
-  const scope = steps.scopeOf(view.value);
+  return view.type === 'refused' ? () => undefined : readInView(steps, view.value, version);
+}
+
+/** As `readAsLeader`, in a view whose safe point is known. */
+export function readInView(steps: RegionSteps, view: RegionView, version: bigint): ReadAtOnce {
+  const scope = steps.scopeOf(view);
   return (key) => {
-    if (!holdsKey(view.value, key) || steps.maxReadTs.beforeKey(key, version) !== undefined) return undefined;
-    const found = readKey({ key, version, passLocks: noLocks }, scope);
+    const name = keyText(key);
+    if (!holdsKey(view, key) || steps.maxReadTs.beforeKey(key, version, name) !== undefined) return undefined;
+    const found = readKey({ key, version, passLocks: noLocks }, scope, name);
     assert(
       found === undefined || found.notFound || (found.commitTs ?? 0n) <= version,
       "a followed key lies in its lookup's snapshot",

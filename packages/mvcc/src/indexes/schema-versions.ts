@@ -233,7 +233,7 @@ function catalogKeyOf(prefix: string): Uint8Array {
 function catalogIn(view: RegionView, scope: RequestScope, prefix: string): Uint8Array | undefined {
   const key = catalogKeyOf(prefix);
   // Not `scope.records`: a store without a source also reads the catalogs in its other regions.
-  return storedIn(new KeyRecords(key, keyText(key), view, scope, undefined))?.value;
+  return storedIn(new KeyRecords(key, keyText(key), view, scope))?.value;
 }
 
 /** The name in the `keyText` of a collection's prefix or catalog. */

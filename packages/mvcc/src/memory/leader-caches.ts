@@ -1,9 +1,7 @@
-import type { Clock } from '@flotilla/runtime';
 import type { TransactionLimits } from '../limits.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
 import type { RegionOutcome, RegionView, WriteOutcome } from '../region-storage.ts';
 import { CommitSearches } from './commit-searches.ts';
-import { KnownKeys } from './known-keys.ts';
 import { PageHeads } from './page-heads.ts';
 import type { RegionKnowledge } from './region-knowledge.ts';
 
@@ -18,15 +16,13 @@ export interface CachedWrite {
 
 /** Owns what a store remembers of the records of the regions that it leads, and keeps all of it true across writes. */
 export class LeaderCaches {
-  readonly known: KnownKeys;
   readonly searches: CommitSearches;
   readonly #knowledge: RegionKnowledge;
   readonly #limits: TransactionLimits;
   /** The open pages, with the ids of their regions. */
   readonly #pages = new Map<PageHeads, number>();
 
-  constructor(knowledge: RegionKnowledge, limits: TransactionLimits, clock: Clock) {
-    this.known = new KnownKeys(limits, clock);
+  constructor(knowledge: RegionKnowledge, limits: TransactionLimits) {
     this.searches = new CommitSearches(limits);
     this.#knowledge = knowledge;
     this.#limits = limits;
@@ -54,10 +50,10 @@ export class LeaderCaches {
    */
   beginWrite(view: RegionView, write: CachedWrite): (outcome: WriteOutcome) => Promise<void> | undefined {
     const { addsData, changes, names } = write;
-    const { entries, states } = changes;
+    const { entries, heads: written } = changes;
     const memory = this.#knowledge.memory(view);
     this.#knowledge.noteWrite(view.regionId);
-    for (const name of names) this.known.forget(name);
+    memory.rows.noteProposed(written);
     const free = memory.locked.noteProposed(changes);
     memory.columns.noteProposed(entries);
     if (addsData) memory.savedTombstones.cut(names, changes);
@@ -76,7 +72,7 @@ export class LeaderCaches {
         memory.locked.noteApplied(changes);
         memory.savedTombstones.noteApplied(changes);
         memory.conversion.noteApplied(changes);
-        this.known.noteWritten(view, states);
+        memory.rows.noteApplied(written);
       } else if (settled === undefined) memory.locked.noteRefused(free);
       return settled === undefined ? noteEnd() : settled.then(noteEnd);
     };
@@ -85,6 +81,5 @@ export class LeaderCaches {
   /** Forgets a region whose records were written without latches. */
   forget(regionId: number): void {
     this.#knowledge.renew(regionId);
-    this.known.forgetAll();
   }
 }

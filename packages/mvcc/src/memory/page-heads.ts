@@ -3,6 +3,7 @@ import { compareKeys, keyText, successorOf } from '@flotilla/region';
 import { assert, firstWhere } from '@flotilla/runtime';
 import { clusterKeyOf, compareAsClusterKey } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
+import { noHead } from '../records/head-record.ts';
 import type { RecordSnapshot, RegionView } from '../region-storage.ts';
 
 /** Where the heads of a page come from. */
@@ -12,9 +13,6 @@ export interface HeadSource {
   view(): RegionView | undefined;
   onClosed(): void;
 }
-
-/** Stands for the head of a key that has none. */
-export const noHead: Uint8Array = new Uint8Array(0);
 
 /** Passing so many records costs about as much as looking one up. */
 const recordsPerLookup = 2;

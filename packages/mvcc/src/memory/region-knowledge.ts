@@ -9,6 +9,8 @@ import { rangeWithin } from '../records/key-walk.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
 import { readSafePoint } from '../records/safe-point-record.ts';
 import type { RegionView } from '../region-storage.ts';
+import { RegionRows } from '../rows/region-rows.ts';
+import { RowBudget } from '../rows/row-budget.ts';
 import type { ShortcutHits } from '../transaction-stats.ts';
 import { KnownGarbage } from './known-garbage.ts';
 import { LockedKeys } from './locked-keys.ts';
@@ -33,6 +35,7 @@ export interface LeaderMemory {
   readonly conversion: RegionConversion;
   readonly garbage: KnownGarbage;
   readonly recent: RecentChanges;
+  readonly rows: RegionRows;
   readonly columns: RegionColumns;
   /** No earlier leader has committed anything after this timestamp. It counts once the leader `knowsReads`. */
   began: bigint;
@@ -80,6 +83,7 @@ const noKey = new Uint8Array(0);
  * elsewhere.
  */
 export class RegionKnowledge {
+  readonly rowBudget: RowBudget;
   readonly columnBudget: ColumnBudget;
   readonly #time: ClusterTime | undefined;
   readonly #maxReadTs: MaxReadTimestamp;
@@ -92,6 +96,7 @@ export class RegionKnowledge {
   readonly #garbage = new Set<KnownGarbage>();
 
   constructor({ hits, maxReadTs, latches, limits, runtime, time }: RegionKnowledgeOptions) {
+    this.rowBudget = new RowBudget(limits.rowBytes, runtime.clock);
     this.columnBudget = new ColumnBudget(limits.columnBytes, runtime);
     this.#latches = latches;
     this.#limits = limits;
@@ -154,7 +159,7 @@ export class RegionKnowledge {
   /** Forgets a region. Its next request learns everything anew, as after an election. */
   forget(regionId: number): void {
     this.forgetGarbage(regionId);
-    this.#regions.get(regionId)?.columns.close();
+    closeCaches(this.#regions.get(regionId));
     this.#regions.delete(regionId);
   }
 
@@ -163,9 +168,14 @@ export class RegionKnowledge {
     this.#regions.get(regionId)?.columns.clear();
   }
 
-  /** Frees the chunks of all regions, for good. */
-  closeColumns(): void {
-    for (const { columns } of this.#regions.values()) columns.close();
+  /** Frees the rows of a region. */
+  forgetRows(regionId: number): void {
+    this.#regions.get(regionId)?.rows.clear();
+  }
+
+  /** Frees the rows and chunks of all regions, for good. */
+  close(): void {
+    for (const known of this.#regions.values()) closeCaches(known);
   }
 
   /** Frees the memory that a region's `KnownGarbage` takes. */
@@ -183,7 +193,7 @@ export class RegionKnowledge {
   renew(regionId: number): void {
     const known = this.#regions.get(regionId);
     if (known !== undefined) known.isOutdated = true;
-    known?.columns.close();
+    closeCaches(known);
   }
 
   isClean(view: RegionView): boolean {
@@ -218,7 +228,7 @@ export class RegionKnowledge {
     const isSame = known?.term === term && known.version === version;
     if (isSame && !known.isOutdated) return known;
     known?.garbage.forget();
-    known?.columns.close();
+    closeCaches(known);
     const { isCurrent, safePoint } = readSafePoint(view);
     const savedTombstones = isSame ? known.savedTombstones : new SavedTombstoneRuns(view, this.#latches, this.#limits);
     const fresh = {
@@ -236,6 +246,7 @@ export class RegionKnowledge {
       garbage: new KnownGarbage(this.#limits, this.#garbage),
       locked: new LockedKeys(rangeWithin(view, noKey, noKey), this.#latches, this.#limits, this.#hits),
       recent: new RecentChanges(this.#limits),
+      rows: new RegionRows(this.rowBudget, this.#latches, this.#limits),
       columns: new RegionColumns(this.columnBudget, this.#latches, this.#limits),
       began: 0n,
       repeatedUpTo: 0n,
@@ -256,4 +267,9 @@ export class RegionKnowledge {
       this.#logger.debug('a new leader has not learned of earlier reads yet', { regionId, error });
     }
   }
+}
+
+function closeCaches(memory: LeaderMemory | undefined): void {
+  memory?.rows.close();
+  memory?.columns.close();
 }

@@ -81,7 +81,7 @@ export class ReplicaRecords {
   #readKey(key: Uint8Array, passLocks: readonly bigint[]): kvrpcpb.GetResponse | undefined {
     const { safePoint, version, view } = this.#reading;
     assert(holdsKey(view, key), 'a request reads only keys of its region');
-    const records = () => new KeyRecords(key, keyText(key), view, historiesOf(this.#store), undefined);
+    const records = () => new KeyRecords(key, keyText(key), view, historiesOf(this.#store));
     return readKey({ key, version, passLocks }, { safePoint, records, remember: () => {} });
   }
 

@@ -24,6 +24,9 @@ export interface Head extends Newest {
   readonly write?: Uint8Array | undefined;
 }
 
+/** Stands for the head of a key that has none. */
+export const noHead: Uint8Array = new Uint8Array(0);
+
 const pointerBytes = 16;
 const bareBytes = pointerBytes + 1;
 const format = 5;
@@ -43,7 +46,7 @@ export function encodeHead(head: Head): Uint8Array {
 
 /** The inverse of `encodeHead`; of an absent record too. */
 export function decodeHead(bytes: Uint8Array | undefined): Head {
-  if (bytes === undefined) return absent;
+  if (bytes === undefined || bytes.length === 0) return absent;
   if (!hasHistoryForm(bytes)) {
     const { commit, rollback } = decodeNewest(bytes);
     return { commit, rollback, form: 'pointer', write: undefined };

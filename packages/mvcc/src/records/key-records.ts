@@ -4,8 +4,7 @@ import { expiryOf, laterOf, versionKeyOf } from '@flotilla/txn-format';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeMark, encodeMark, markKeyOf } from './expiry-mark.ts';
 import { irregular } from './garbage.ts';
-import type { KeyState, KnownKey } from './key-state.ts';
-import { KeyVersions, type VersionLocations } from './key-versions.ts';
+import { KeyVersions } from './key-versions.ts';
 import { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
 import type { RecordChanges } from './record-changes.ts';
 import { decodeWrite, encodeWrite, isData, type Newest, type Version, type Write } from './write-record.ts';
@@ -17,7 +16,7 @@ export type Fate =
   | { readonly type: 'unknown' };
 
 /** How a request finds the versions of keys without reading each. */
-export interface Histories extends VersionLocations {
+export interface Histories {
   /** Whether garbage collection no longer passes the heads of the region. */
   readonly isConverted: boolean;
   /** False for a key that the leader knows to have no lock. */
@@ -53,7 +52,6 @@ export class KeyRecords {
   /** Whether the key is an entry of a collection. */
   readonly isEntry: boolean;
   readonly #versions: KeyVersions;
-  readonly #known: KnownKey | undefined;
   readonly #reader: RecordReader;
   readonly #histories: Histories;
   #lock: Lock | undefined | 'unread';
@@ -63,21 +61,14 @@ export class KeyRecords {
   /** The newest commits by their starts, as far as `fateOf` has read them, and the commit that it would read next. */
   #walk: { readonly commits: Map<bigint, bigint>; count: number; next: bigint } | undefined;
 
-  /** `known` saves reading the lock, the head, and mostly the newest write record. `head` saves reading the head. */
-  constructor(
-    key: Uint8Array,
-    name: string,
-    reader: RecordReader,
-    histories: Histories,
-    known: KnownKey | undefined,
-    head?: Uint8Array,
-  ) {
+  /** `head`, which may be `noHead`, saves reading the head. */
+  constructor(key: Uint8Array, name: string, reader: RecordReader, histories: Histories, head?: Uint8Array) {
     this.name = name;
-    this.#versions = new KeyVersions(key, reader, histories, known, head);
-    this.#lock = known === undefined ? 'unread' : known.lock && decodeLock(known.lock);
+    this.#versions = new KeyVersions(key, name, reader, head);
+    // Every key that has a lock has a head.
+    this.#lock = head?.length === 0 ? undefined : 'unread';
     this.key = key;
     this.isEntry = isEntryKey(key);
-    this.#known = known;
     this.#reader = reader;
     this.#histories = histories;
   }
@@ -86,13 +77,9 @@ export class KeyRecords {
     return this.#versions.clusterKey;
   }
 
-  /** The state of an unlocked key whose newest version, or whose absence, had to be read from the database. For a request that changes nothing. */
-  get loadedState(): KeyState | undefined {
-    const { hasHead, loadedRecord: write } = this.#versions;
-    const isLoaded = write !== undefined || (this.#known === undefined && hasHead && this.newest.commit === 0n);
-    if (!isLoaded || this.lock !== undefined) return undefined;
-    const { commit, rollback } = this.newest;
-    return { commit, rollback, form: this.#versions.form, lock: undefined, write };
+  /** See `KeyVersions.loadedHead`. */
+  get loadedHead(): Uint8Array | undefined {
+    return this.#versions.loadedHead;
   }
 
   get lock(): Lock | undefined {
@@ -186,17 +173,11 @@ export class KeyRecords {
     const { value } = lock;
     const isInline = value === undefined || value.length <= maxInlineValueBytes;
     if (!isInline) changes.put('default', versionKeyOf(this.clusterKey, lock.start), value);
-    const record = encodeLock(isInline ? lock : { ...lock, value: undefined });
-    changes.put('lock', this.clusterKey, record);
+    changes.put('lock', this.clusterKey, encodeLock(isInline ? lock : { ...lock, value: undefined }));
     changes.locked.push(this.name);
     if (isData(committedKinds[lock.kind])) {
       changes.entries.push({ type: 'locked', name: this.name, start: lock.start });
     }
-    if (!this.#versions.hasHead) return;
-    const { commit, rollback } = this.newest;
-    // The lock's commit moves the newest version to the history, and would otherwise have to read that version again.
-    const { form, loadedRecord: write } = this.#versions;
-    changes.states.push({ name: this.name, commit, rollback, form, lock: record, write, before: this.#known });
   }
 
   /** Ends a lock with a record of the commit. */
@@ -237,6 +218,11 @@ export class KeyRecords {
   get markedExpiry(): number | undefined {
     const mark = this.#reader.get('lock', markKeyOf(this.clusterKey));
     return mark && decodeMark(mark);
+  }
+
+  /** Deletes the head, whatever it holds. */
+  deleteHead(changes: RecordChanges): void {
+    this.#versions.deleteHead(changes);
   }
 
   deleteMark(changes: RecordChanges): void {
@@ -330,10 +316,6 @@ export class KeyRecords {
     else this.#versions.put(changes, commit, write);
     if (commit <= newest.commit) changes.isOutOfOrder = true;
     if (commit < newest.commit) this.#histories.noteCommitAmongOlder(this.clusterKey, start);
-    else {
-      const { form } = this.#versions;
-      changes.states.push({ name: this.name, commit, rollback: newest.rollback, form, lock: undefined, write });
-    }
     if (kind === 'delete') changes.deleted.push(this.name);
   }
 

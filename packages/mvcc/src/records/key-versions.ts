@@ -2,19 +2,12 @@ import { assert } from '@flotilla/runtime';
 import { clusterKeyOf, versionKeyOf } from '@flotilla/txn-format';
 import type { RecordReader } from '../region-storage.ts';
 import { irregular } from './garbage.ts';
-import { decodeHead, encodeHead, type HeadForm, readVersion } from './head-record.ts';
-import type { KnownKey } from './key-state.ts';
+import { decodeHead, encodeHead, type HeadForm, noHead, readVersion } from './head-record.ts';
 import type { RecordChanges } from './record-changes.ts';
 import { decodeWrite, encodeWrite, kindOf, type Newest, previousOf, valueTimestampOf } from './write-record.ts';
 
 /** Moving a write record of this size to the history costs clearly more room than the rest of a deletion does. */
 const bulkyRecordBytes = 256;
-
-/** What a store knows about where versions lie. */
-export interface VersionLocations {
-  /** The write record of a known key's newest commit, if the store has that in memory. */
-  knownWrite?(known: KnownKey): Uint8Array | undefined;
-}
 
 /**
  * Reads and writes one key's head and write records, wherever they lie (`head-record.ts`). Used for one step, whose own changes of the head
@@ -25,33 +18,26 @@ export interface VersionLocations {
  */
 export class KeyVersions {
   readonly #key: Uint8Array;
+  readonly #name: string;
   readonly #reader: RecordReader;
-  readonly #locations: VersionLocations;
   #encodedKey: Uint8Array | undefined;
-  #known: KnownKey | undefined;
   #newest: Newest | undefined;
   #form: HeadForm = 'pointer';
   #newestRecord: Uint8Array | undefined;
-  /** The write record of the newest commit, if that had to be read from the database. */
-  loadedRecord: Uint8Array | undefined;
+  /** The head or `noHead`, if that had to be read from the database. */
+  loadedHead: Uint8Array | undefined;
 
-  constructor(key: Uint8Array, reader: RecordReader, locations: VersionLocations, known?: KnownKey, head?: Uint8Array) {
+  /** `name` is the key's `keyText`. `head`, which may be `noHead`, saves reading the head. */
+  constructor(key: Uint8Array, name: string, reader: RecordReader, head?: Uint8Array) {
     this.#key = key;
+    this.#name = name;
     this.#reader = reader;
-    this.#locations = locations;
-    this.#known = known;
-    if (known !== undefined) this.#begin(known, known.form);
-    else if (head !== undefined) this.#readHead(head);
+    if (head !== undefined) this.#takeHead(head);
   }
 
   get clusterKey(): Uint8Array {
     this.#encodedKey ??= clusterKeyOf(this.#key);
     return this.#encodedKey;
-  }
-
-  /** Whether `newest` and `form` need no read. */
-  get hasHead(): boolean {
-    return this.#newest !== undefined;
   }
 
   get newest(): Newest {
@@ -71,13 +57,7 @@ export class KeyVersions {
   /** The write record at a commit timestamp, or at the start timestamp of a rollback. */
   recordAt(at: bigint): Uint8Array | undefined {
     if (at !== this.newest.commit) return readVersion(this.#reader, this.clusterKey, this.#form, at);
-    this.#newestRecord ??= this.#known && this.#locations.knownWrite?.(this.#known);
-    if (this.#newestRecord !== undefined) return this.#newestRecord;
-    this.loadedRecord =
-      this.#form === 'full'
-        ? decodeHead(this.#reader.get('write', this.clusterKey)).write
-        : readVersion(this.#reader, this.clusterKey, this.#form, at);
-    this.#newestRecord = this.loadedRecord;
+    this.#newestRecord ??= readVersion(this.#reader, this.clusterKey, this.#form, at);
     return this.#newestRecord;
   }
 
@@ -134,7 +114,7 @@ export class KeyVersions {
   setNewest(changes: RecordChanges, newest: Newest): void {
     if (newest.commit !== this.newest.commit) {
       if (this.#form === 'full') this.#leaveHead(changes);
-      this.#newestRecord = this.#known = undefined;
+      this.#newestRecord = undefined;
     }
     this.#newest = newest;
     this.putHead(changes);
@@ -143,7 +123,7 @@ export class KeyVersions {
   /** Forgets the version that is in the head, without a trace. */
   dropNewest(): void {
     this.#newest = { commit: 0n, rollback: this.newest.rollback };
-    this.#newestRecord = this.#known = undefined;
+    this.#newestRecord = undefined;
     this.#form = 'bare';
   }
 
@@ -162,25 +142,26 @@ export class KeyVersions {
     const { commit, rollback } = this.newest;
     if (this.#form === 'pointer') changes.needsPassOfHeads = true;
     const write = this.#form === 'full' ? this.#recordInHead() : undefined;
-    changes.put('write', this.clusterKey, encodeHead({ commit, rollback, form: this.#form, write }));
+    changes.setHead(this.#name, this.clusterKey, encodeHead({ commit, rollback, form: this.#form, write }));
   }
 
   deleteHead(changes: RecordChanges): void {
-    changes.delete('write', this.clusterKey);
+    changes.setHead(this.#name, this.clusterKey, noHead);
   }
 
-  #readHead(bytes = this.#reader.get('write', this.clusterKey)): Newest {
+  #readHead(): Newest {
+    this.loadedHead = this.#reader.get('write', this.clusterKey) ?? noHead;
+    return this.#takeHead(this.loadedHead);
+  }
+
+  #takeHead(bytes: Uint8Array): Newest {
     const head = decodeHead(bytes);
-    this.#newestRecord = this.loadedRecord = head.write;
-    this.#begin(head, head.form);
+    // A key without versions has nothing to convert.
+    const isEmpty = head.form === 'pointer' && head.commit === 0n && head.rollback === 0n;
+    this.#newest = head;
+    this.#newestRecord = head.write;
+    this.#form = isEmpty ? 'bare' : head.form;
     return head;
-  }
-
-  /** A key without versions has nothing to convert. */
-  #begin(newest: Newest, form: HeadForm): void {
-    const isEmpty = form === 'pointer' && newest.commit === 0n && newest.rollback === 0n;
-    this.#newest = newest;
-    this.#form = isEmpty ? 'bare' : form;
   }
 
   /** Moves the head's version to the history, and returns its record. */

@@ -1,7 +1,6 @@
 import type { StoredFamily } from '@flotilla/engine';
 import type { RecordChange } from '../region-storage.ts';
 import type { Garbage } from './garbage.ts';
-import type { KeyState } from './key-state.ts';
 import type { Lock } from './lock-record.ts';
 
 /** A key that a step begins to write or locks, with its `keyText`, and with the writer's own lock for update if it has one. */
@@ -25,8 +24,8 @@ export type EntryEvent =
 /** The changes of a request, which take effect together or not at all. */
 export class RecordChanges {
   readonly list: RecordChange[] = [];
-  /** The state in which the changes leave keys, where it is known without a further read. `name` is the `keyText`. */
-  readonly states: (KeyState & { readonly name: string })[] = [];
+  /** The heads among the changes, by the `keyText` of their keys. One that is deleted is empty. */
+  readonly heads: Map<string, Uint8Array> = new Map();
 
   /** What the changes do to keys. */
   readonly entries: EntryEvent[] = [];
@@ -54,6 +53,12 @@ export class RecordChanges {
   leave(garbage: Garbage): void {
     if (this.garbage === undefined) this.garbage = [garbage];
     else this.garbage.push(garbage);
+  }
+
+  /** Writes a key's head, or deletes it for `noHead`. Every change of a head passes here, so that the row cache hears of it. */
+  setHead(name: string, clusterKey: Uint8Array, head: Uint8Array): void {
+    this.list.push({ family: 'write', key: clusterKey, value: head.length === 0 ? undefined : head });
+    this.heads.set(name, head);
   }
 
   put(family: StoredFamily, key: Uint8Array, value: Uint8Array): void {

@@ -296,6 +296,7 @@ function readWalked(
   return !needsValues && (!isEntryKey(key) || isLasting(snapshot, found)) ? noBytes : 'long';
 }
 
-function pairOf(key: Uint8Array, value: Uint8Array, { at, write }: Version): kvrpcpb.KvPair {
+/** The pair of a scan, with the timestamps of an entry. */
+export function pairOf(key: Uint8Array, value: Uint8Array, { at, write }: Version): kvrpcpb.KvPair {
   return kvrpcpb.KvPair.create(isEntryKey(key) ? { key, value, commitTs: at, startTs: write.start } : { key, value });
 }

@@ -23,6 +23,7 @@ const gauges = {
   longestLockWaitSeconds: 'For how long a lock that is still there has kept others waiting; the longest such time.',
   heldClaims: 'Claims by which transactions that have lost a run have keys to themselves.',
   columnCacheBytes: 'The memory of the column cache, from which queries are answered.',
+  rowCacheBytes: 'The memory of the row cache, from which gets, short scans and commits are answered.',
 } satisfies Record<Exclude<keyof TransactionStats, keyof typeof counters | 'shortcutHits'>, string>;
 
 /** Adds the stats of a store's transactions to `registry`; they are read at each scrape. */

@@ -1,7 +1,7 @@
 import { flotillapb, type kvrpcpb, type raft_cmdpb } from '@flotilla/protocol';
 import type { CommandResult, RaftStoreHandle } from '@flotilla/raftstore';
 import { type Runtime, withOwnBytes } from '@flotilla/runtime';
-import type { TransactionStore } from '@flotilla/transaction/store';
+import type { LeaderReads, TransactionStore } from '@flotilla/transaction/store';
 import {
   type AdmissionController,
   admissionControllerOf,
@@ -13,6 +13,7 @@ import { defaultServerConfig, type ServerConfig } from '../config.ts';
 import { storeLoad } from '../load/load-call.ts';
 import { createBackupCalls } from './backup-calls.ts';
 import { readFeed } from './feed-calls.ts';
+import { leaderReadsOf } from './leader-reads.ts';
 import { createMachineCalls } from './machine-calls.ts';
 import { ownAnswer, ownResult } from './own-answers.ts';
 import type { LocalStream } from './served-streams.ts';
@@ -21,6 +22,8 @@ import { storeHandlers } from './store-handlers.ts';
 /** The calls of a store for a client in the same process: what the server answers, without a connection. */
 export interface LocalStoreCalls {
   readonly storeId: number;
+  /** Only a store with transactions has these. */
+  readonly leaderReads?: LeaderReads | undefined;
   /**
    * Answers a request of the method at `path`; `undefined` for a method that is not offered here.
    *
@@ -57,6 +60,7 @@ export function createLocalStore(
   const calls = callsOf(store, config, transactions, runtime, admission);
   return {
     storeId: calls.storeId,
+    leaderReads: calls.leaderReads,
     call: (path, request, sender) => calls.call(path, request, sender)?.then((answer) => ownAnswer(path, answer)),
     execute: (command, hear, sender) => calls.execute(command, (result) => hear(ownResult(result)), sender),
     noteRefusedCalls: (count) => admission?.noteRefusedByClient(count, admission.describeOwnClient?.()),
@@ -107,6 +111,7 @@ function callsOf(
   };
   return {
     storeId: store.storeId,
+    leaderReads: transactions && leaderReadsOf(transactions, config, own),
     call(path, request, sender) {
       const handle = handlers.get(path);
       if (handle === undefined) {

@@ -12,8 +12,11 @@ import { embeddedSenders, type InProcessChannelsOptions } from './in-process-cha
  */
 export type FastPath = 'off' | 'connected' | 'embedded';
 
-/** First attempts by the way they took: over a connection, as calls of the embedded store, and as its commands. */
-export type FastPathHits = Record<'connectedFirstAttempts' | 'embeddedFirstAttempts' | 'embeddedCommands', number>;
+/** First attempts by the way they took: over a connection, as calls of the embedded store, and as its commands. Direct reads are those that it has answered at once. */
+export type FastPathHits = Record<
+  'connectedFirstAttempts' | 'embeddedFirstAttempts' | 'embeddedCommands' | 'directGets' | 'directScans',
+  number
+>;
 
 const methodsByPath = new Map([...commandMethods.values()].map((method) => [method.path, method]));
 
@@ -72,7 +75,27 @@ export function embeddedStore(
   { arrive, hostId, nowMs, storeOf }: InProcessChannelsOptions & { readonly hostId: () => number },
   hits: FastPathHits,
 ): LocalStore {
+  /** A store that is paused answers nothing at once. */
+  const reads = () => {
+    let isRunning = false;
+    arrive(hostId(), () => {
+      isRunning = true;
+    });
+    return isRunning ? storeOf(hostId())?.calls.leaderReads : undefined;
+  };
   return {
+    leaderReads: {
+      get(context, keys, version) {
+        const answers = reads()?.get(context, keys, version) ?? [];
+        hits.directGets += answers.length;
+        return answers;
+      },
+      scan(request) {
+        const answer = reads()?.scan(request);
+        if (answer !== undefined) hits.directScans += 1;
+        return answer;
+      },
+    },
     get storeId() {
       return storeOf(hostId()) === undefined ? 0 : hostId();
     },

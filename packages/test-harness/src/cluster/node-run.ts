@@ -1,4 +1,4 @@
-import type { LocalStream } from '@flotilla/client';
+import type { LeaderReads, LocalStream } from '@flotilla/client';
 import type { RaftStoreError, Transport } from '@flotilla/raftstore';
 import { InvariantError, isBuiltInError } from '@flotilla/runtime';
 import { demandOf } from '@flotilla/server';
@@ -43,6 +43,21 @@ export class NodeRun {
     return !this.#isOver;
   }
 
+  #reads(inner: LeaderReads): LeaderReads {
+    return {
+      get: (context, keys, version) => {
+        const answers = this.#isOver ? [] : inner.get(context, keys, version);
+        if (answers.length > 0) this.onWork?.(1);
+        return answers;
+      },
+      scan: (request) => {
+        const answer = this.#isOver ? undefined : inner.scan(request);
+        if (answer !== undefined) this.onWork?.(1);
+        return answer;
+      },
+    };
+  }
+
   /** The transport as this run has it. */
   transport(inner: Transport): Transport {
     return {
@@ -65,6 +80,7 @@ export class NodeRun {
     };
     return {
       storeId: inner.storeId,
+      leaderReads: inner.leaderReads && this.#reads(inner.leaderReads),
       call: (path, request, sender) => {
         const answer = inner.call(path, request, sender);
         const noteWork = (response: unknown): void => {

@@ -138,7 +138,13 @@ export class TestCluster implements AsyncDisposable {
   readonly #fastPath: FastPath;
   readonly #callsAtOnce: number | undefined;
   #waitedCalls = 0;
-  readonly #fastPathHits: FastPathHits = { connectedFirstAttempts: 0, embeddedFirstAttempts: 0, embeddedCommands: 0 };
+  readonly #fastPathHits: FastPathHits = {
+    connectedFirstAttempts: 0,
+    embeddedFirstAttempts: 0,
+    embeddedCommands: 0,
+    directGets: 0,
+    directScans: 0,
+  };
   readonly #connectScheduler: (runtime: SimulatedRuntime) => SchedulerClient;
   readonly #driver: WorldDriver;
   #restarts = 0;

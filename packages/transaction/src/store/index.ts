@@ -1,3 +1,4 @@
+export type { LeaderReads } from '@flotilla/client';
 export type {
   ClusterTime,
   FeedUser,

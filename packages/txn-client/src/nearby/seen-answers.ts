@@ -25,11 +25,7 @@ const notes = new Map<string, Note<never, never>>([
   ...silent.map(({ path }) => [path, () => {}] as const),
   noteOf(TinyKv.kvPrewrite, (floor, _request, { errors }) => noteConflicts(floor, errors)),
   noteOf(Transactions.kvValidateReads, (floor, _request, { error }) => noteConflicts(floor, error ? [error] : [])),
-  noteOf(TinyKv.kvGet, (floor, { key, version }, { commitTs = 0n, error, followed }) => {
-    if (followed !== undefined) for (const pair of followed.pairs) floor.noteEntry(pair.key, pair.commitTs ?? 0n);
-    if (commitTs > 0n) floor.noteEntry(key, commitTs);
-    else if (error === undefined) noteSnapshot(floor, version);
-  }),
+  noteOf(TinyKv.kvGet, noteGet),
   noteOf(TinyKv.kvScan, (floor, { limit, version }, response) => {
     if (limit > 0) noteSnapshot(floor, response.version ?? version);
   }),
@@ -71,6 +67,17 @@ export function noteAnswer<Request, Response>(
   const note = notes.get(method.path) as Note<Request, Response> | undefined;
   if (note === undefined) floor.noteDoubt();
   else note(floor, request, response);
+}
+
+/** As `noteAnswer`, for a get. */
+export function noteGet(
+  floor: ReadFloor,
+  { key, version }: Pick<kvrpcpb.GetRequest, 'key' | 'version'>,
+  { commitTs = 0n, error, followed }: kvrpcpb.GetResponse,
+): void {
+  if (followed !== undefined) for (const pair of followed.pairs) floor.noteEntry(pair.key, pair.commitTs ?? 0n);
+  if (commitTs > 0n) floor.noteEntry(key, commitTs);
+  else if (error === undefined) noteSnapshot(floor, version);
 }
 
 /**

@@ -80,7 +80,7 @@ export const reservationMutants: readonly Mutant[] = [
     'commit-beside-read',
     'a transaction commits while one of its reads is under way',
     'txn-client/open-calls',
-    'if (this.hasReads)',
-    'if (false)',
+    'return this.#reads > 0;',
+    'return false;',
   ),
 ];

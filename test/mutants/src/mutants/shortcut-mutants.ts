@@ -15,22 +15,40 @@ export const shortcutMutants: readonly Mutant[] = [
     edits: [{ module: 'raftstore/sole-replica-reads', find: 'peer.region.peers.length !== 1 || ', replace: '' }],
   },
   {
-    id: 'overwritten-record-returned',
-    description: 'a known key is given the write record that has overwritten its own in the ring',
-    profile: 'transactions',
-    edits: [{ module: 'mvcc/memory/known-keys', find: 'this.#writes?.has(writePosition)', replace: 'true' }],
+    id: 'page-misses-write-under-way',
+    description: 'a page of the row cache lacks a write that was under way when its load began',
+    profile: 'scenes',
+    edits: [{ module: 'mvcc/rows/region-rows', find: 'this.#latches.names()', replace: '[]' }],
   },
   {
-    id: 'older-generation-not-forgotten',
-    description: 'a write leaves the state of its key in the older generation of known keys',
+    id: 'page-misses-write-beside-load',
+    description: 'a page of the row cache lacks a write that began during its load',
+    profile: 'scenes',
+    edits: [{ module: 'mvcc/rows/region-rows', find: 'written.push(name);', replace: ';' }],
+  },
+  {
+    id: 'page-outlives-large-commit',
+    description: 'a page of the row cache stays although a large commit has written its range',
+    profile: 'scenes',
+    edits: [{ module: 'mvcc/rows/region-rows', find: 'this.#pageOf(name)?.evict();', replace: '' }],
+  },
+  {
+    id: 'page-reaches-beyond-its-rows',
+    description: 'a page of the row cache claims the whole range of which it has loaded only the beginning',
+    profile: 'scenes',
+    edits: [{ module: 'mvcc/row-scans/page-load', find: 'isWhole: !cursor.needsLoad', replace: 'isWhole: true' }],
+  },
+  {
+    id: 'cached-scan-passes-lock',
+    description: 'a scan of the row cache takes the head of a key that may be locked',
     profile: 'transactions',
-    edits: [
-      {
-        module: 'mvcc/memory/known-keys',
-        find: 'const entry = this.#find(name);',
-        replace: 'const entry = this.#recent.get(name);',
-      },
-    ],
+    edits: [{ module: 'mvcc/row-scans/row-scan', find: ' || this.#scope.mayBeLocked(name)', replace: '' }],
+  },
+  {
+    id: 'direct-read-leaves-no-trace',
+    description: 'a direct read does not keep later commits out of its snapshot',
+    profile: 'scenes',
+    edits: [{ module: 'mvcc/direct-reads', find: 'steps.maxReadTs.raise(version);', replace: '' }],
   },
   {
     id: 'searched-commit-forgotten',

@@ -54,9 +54,9 @@ export const transactionMutants: readonly Mutant[] = [
   },
   {
     id: 'locked-key-remembered-as-free',
-    description: 'a leader keeps the cached state of a key after a later write to it',
+    description: 'a leader answers from the cached head of a key while a write to it is under way',
     profile,
-    edits: [{ module: 'mvcc/memory/leader-caches', find: 'this.known.forget(name);', replace: ';' }],
+    edits: [{ module: 'mvcc/memory/leader-caches', find: 'memory.rows.noteProposed(written);', replace: ';' }],
   },
   {
     id: 'commits-of-an-earlier-term-remembered',
@@ -64,10 +64,12 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'mvcc/memory/known-keys',
-        find: 'entry?.term !== term',
-        replace: '(entry?.term ?? -1) < 0',
+        module: 'mvcc/memory/region-knowledge',
+        find: 'rows: new RegionRows(',
+        replace: 'rows: (known?.version === version && !known.isOutdated && known.rows) || new RegionRows(',
       },
+      { module: 'mvcc/memory/region-knowledge', find: 'memory?.rows.close();', replace: '' },
+      { module: 'mvcc/transaction-store', find: 'this.#steps.knowledge.forgetRows(regionId);', replace: '' },
     ],
   },
   {

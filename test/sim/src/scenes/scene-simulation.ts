@@ -23,6 +23,7 @@ import { racingPatches } from './patch-scene.ts';
 import { totalsOfLongScans } from './pushdown-scene.ts';
 import { batchBeyondAnswer, scanOverOverwrittenKey } from './read-scenes.ts';
 import { loneRelay } from './relay-scene.ts';
+import { scansOfRowCache } from './row-cache-scene.ts';
 import type { Scene } from './scene.ts';
 import { collectionBeforeOverwrite, scanOverFirstLocks } from './version-scenes.ts';
 
@@ -49,6 +50,7 @@ export const scenes: readonly Scene[] = [
   newcomersWithoutIndexes,
   queriesFromColumnCache,
   commitsAcrossBoundary,
+  scansOfRowCache,
 ];
 
 /** The scene that a seed of the profile `scenes` plays. */
