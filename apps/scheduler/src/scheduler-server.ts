@@ -1,11 +1,9 @@
 import { portOf } from '@flotilla/program';
 import {
-  hasFreeDescriptors,
   lacksDescriptors,
-  poll,
   type Runtime,
-  retry,
   retryPolicies,
+  startWithFreeDescriptors,
   untilAborted,
 } from '@flotilla/runtime';
 import type { SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
@@ -56,11 +54,10 @@ export async function startSchedulerServer(
       const damage = end instanceof MemberDamage ? end : undefined;
       await run.close();
       if (damage === undefined && !lacksDescriptors(end)) throw end;
-      const plan = { policy: retryPolicies.outage, signal: closing.signal, mayRetry: lacksDescriptors };
-      run = await retry(runtime, plan, async () => {
-        await poll(runtime, plan, hasFreeDescriptors);
-        return startHealed({ config: boundConfig, runtime, signal: closing.signal, damage });
-      });
+      const plan = { policy: retryPolicies.outage, signal: closing.signal };
+      run = await startWithFreeDescriptors(runtime, plan, () =>
+        startHealed({ config: boundConfig, runtime, signal: closing.signal, damage }),
+      );
       runtime.logger.info('the scheduler serves again', { memberId: run.member.memberId });
     }
   };

@@ -10,9 +10,9 @@ import {
   lacksDescriptors,
   poll,
   type Runtime,
-  retry,
   retryPolicies,
   SingleClose,
+  startWithFreeDescriptors,
   untilAborted,
   withSharedBeat,
 } from '@flotilla/runtime';
@@ -164,9 +164,7 @@ export class NodeSupervisor {
         this.#isRestarting = true;
         await this.#run.stop();
         signal.throwIfAborted();
-        const plan = { policy: retryPolicies.outage, signal, mayRetry: lacksDescriptors };
-        this.#run = await retry(runtime, plan, async () => {
-          await poll(runtime, plan, hasFreeDescriptors);
+        this.#run = await startWithFreeDescriptors(runtime, { policy: retryPolicies.outage, signal }, () => {
           const { dataDir } = this.#parts.config;
           // A run would found a new database there.
           if (!existsSync(join(dataDir, nodeFormats.markerName)))

@@ -9,11 +9,10 @@ import {
   type CloseOptions,
   hasFreeDescriptors,
   keepProcessAlive,
-  lacksDescriptors,
   poll,
   type Runtime,
-  retry,
   retryPolicies,
+  startWithFreeDescriptors,
 } from '@flotilla/runtime';
 import { type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import type { LocalArchiveOptions } from './local-archive.ts';
@@ -131,16 +130,13 @@ class DatabaseSupervisor implements SupervisedDatabase {
   /** Never rejects. The stopped database keeps the directory's lock, and tells its callers the cause, until a new one has a chance. */
   async #reopen(cause: Error): Promise<void> {
     const { signal } = this.#closing;
-    const plan = { policy: retryPolicies.change, signal, mayRetry: lacksDescriptors };
+    const plan = { policy: retryPolicies.change, signal };
     try {
       await poll(this.runtime, plan, hasFreeDescriptors);
       this.#gap = cause;
       // An engine lets go of its files also when its last write fails, as it does here.
       await this.#current.abandon().catch(() => {});
-      const run = await retry(this.runtime, plan, async () => {
-        await poll(this.runtime, plan, hasFreeDescriptors);
-        return this.#openAgain();
-      });
+      const run = await startWithFreeDescriptors(this.runtime, plan, () => this.#openAgain());
       this.#current = run.database;
       this.#gap = undefined;
       this.#reopening = undefined;

@@ -1,5 +1,7 @@
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
+import { poll, type RetryPlan, retry } from './retry.ts';
+import type { Runtime } from './runtime.ts';
 
 /** The texts of EMFILE and ENFILE, and musl's for the first. LevelDB and gRPC pass on no code of the system. */
 const shortageText = /too many open files|no file descriptors available|\bE[MN]FILE\b/i;
@@ -27,4 +29,16 @@ export function hasFreeDescriptors(): boolean {
   } finally {
     for (const descriptor of taken) closeSync(descriptor);
   }
+}
+
+/** Runs `start` once the process has free file descriptors, and again for as long as it fails for lack of them. */
+export function startWithFreeDescriptors<Result>(
+  runtime: Pick<Runtime, 'clock' | 'random' | 'timers'>,
+  plan: Pick<RetryPlan, 'policy' | 'signal'>,
+  start: () => Promise<Result>,
+): Promise<Result> {
+  return retry(runtime, { ...plan, mayRetry: lacksDescriptors }, async () => {
+    await poll(runtime, plan, hasFreeDescriptors);
+    return start();
+  });
 }

@@ -27,7 +27,7 @@ export { ConfigError, type ConfigRules, checkConfig, wholeNumberViolations } fro
 export { Deadline, type DeadlineEnd, type DeadlineErrors, type DeadlineLimits } from './deadline.ts';
 export { DeadlineQueue, type QueuedDeadline } from './deadline-queue.ts';
 export { DelayLimit, type LimitBounds } from './delay-limit.ts';
-export { hasFreeDescriptors, lacksDescriptors } from './descriptor-shortage.ts';
+export { hasFreeDescriptors, lacksDescriptors, startWithFreeDescriptors } from './descriptor-shortage.ts';
 export {
   makeDirectoryDurably,
   removeDrafts,

@@ -1,7 +1,7 @@
 // A short scan reads the pages of the row cache, in one turn and without the database. It answers only what needs no wait and no write. A lock
 // in the way, an expired entry, a long value, or many deleted keys or newer versions leave the whole scan to `scanHere`.
 import { kvrpcpb } from '@flotilla/protocol';
-import { isReservedRange, keyOfText, keyText, reservedEnd, reservedStart } from '@flotilla/region';
+import { isReservedRange, keyOfText, keyText } from '@flotilla/region';
 import { endOfNames, type NameRange } from '../commits/earliest-changes.ts';
 import { bytesOfPair } from '../key-error.ts';
 import type { LeaderMemory } from '../memory/region-knowledge.ts';
@@ -9,6 +9,7 @@ import { versionInHead } from '../records/head-record.ts';
 import type { Version } from '../records/write-record.ts';
 import type { RequestScope } from '../request-scope.ts';
 import { type HeadText, RowPage } from '../rows/row-page.ts';
+import { reservedFrom, reservedTo } from '../steps/live-walk.ts';
 import { isBlocking, snapshotRefusal } from '../steps/read.ts';
 import { pairOf } from '../steps/scan.ts';
 import { isExpiredBy, type ViewScan } from '../view-scan.ts';
@@ -20,8 +21,6 @@ export type RowScanOutcome = kvrpcpb.ScanResponse | MissingRows | undefined;
 /** As an outcome, and `onward` while the scan goes on. */
 type Progress = RowScanOutcome | 'onward';
 
-const reservedFrom = keyText(reservedStart);
-const reservedTo = keyText(reservedEnd);
 const noBytes = new Uint8Array(0);
 const { create } = kvrpcpb.ScanResponse;
 

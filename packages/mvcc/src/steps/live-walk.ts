@@ -156,8 +156,10 @@ class OpenRun {
   }
 }
 
-const reservedFrom = keyText(reservedStart);
-const reservedTo = keyText(reservedEnd);
+/** The first key of collections, as `keyText`. */
+export const reservedFrom: string = keyText(reservedStart);
+/** The first key after those of collections, as `keyText`. */
+export const reservedTo: string = keyText(reservedEnd);
 
 /** A run of other keys says nothing about the keys of collections between its bounds. */
 function withoutReserved(run: TombstoneRun): TombstoneRun[] {

@@ -136,3 +136,8 @@ export function checkBounds<Request>(rule: MessageRule<Request>, request: Reques
 function placed(place: string, refusal: string): string {
   return /^[.[]/.test(refusal) ? place + refusal : `${place}: ${refusal}`;
 }
+
+/** Whether a transactional key of this length can exist. */
+export function isPossibleKey({ length }: Uint8Array, { maxKeyBytes }: ServerConfig): boolean {
+  return length > 0 && length <= maxKeyBytes;
+}

@@ -1,7 +1,7 @@
 import { type kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { LeaderReads, TransactionStore } from '@flotilla/transaction/store';
 import { type GuardedCall, guardedCalls } from '../access/call-access.ts';
-import { checkBounds } from '../access/field-rules.ts';
+import { checkBounds, isPossibleKey } from '../access/field-rules.ts';
 import type { Tenant } from '../admission/admission-controller.ts';
 import type { ServerConfig } from '../config.ts';
 import { type CallKind, callKinds } from '../load/call-kinds.ts';
@@ -18,7 +18,7 @@ export function leaderReadsOf(store: TransactionStore, config: ServerConfig, ten
   const scanFields = (guardedCalls.get(kvScan.path) as GuardedCall).fields;
   const { time } = store;
   const { ledger, workQueues } = tenant?.admission ?? {};
-  const isPossible = ({ length }: Uint8Array): boolean => length > 0 && length <= config.maxKeyBytes;
+  const isPossible = (key: Uint8Array): boolean => isPossibleKey(key, config);
   const mayBegin = (regionId: number, version: bigint): boolean =>
     workQueues?.reads.hasRoomFor(regionId) !== false &&
     (time === undefined || time.hasReached(version) || time.hasProbablyReached(version));

@@ -3,7 +3,7 @@ import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import { RequestError } from '@flotilla/rpc';
 import type { TransactionStore, VerifiedResolution } from '@flotilla/transaction/store';
 import { type GuardedCall, guardedCalls } from '../access/call-access.ts';
-import { checkBounds } from '../access/field-rules.ts';
+import { checkBounds, isPossibleKey } from '../access/field-rules.ts';
 import { withoutForeignKeys } from '../access/foreign-keys.ts';
 import { type Sender, senderOf } from '../access/sender.ts';
 import type { ServerConfig } from '../config.ts';
@@ -133,7 +133,7 @@ function serveDataCalls(serve: Serve, store: TransactionStore): void {
  * all its keys, so it counts as rolled back.
  */
 function serveResolutionCalls(serve: Serve, store: TransactionStore, config: ServerConfig): void {
-  const isPossible = ({ length }: Uint8Array): boolean => length > 0 && length <= config.maxKeyBytes;
+  const isPossible = (key: Uint8Array): boolean => isPossibleKey(key, config);
   const verified = (): VerifiedResolution => {
     if (store.verified !== undefined) return store.verified;
     throw new RequestError('permissionDenied', "this store cannot verify the fate of other users' transactions");
