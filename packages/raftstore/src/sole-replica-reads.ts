@@ -75,7 +75,7 @@ export class SoleReplicaReads {
     return !this.#isBurstOver;
   }
 
-  /** Each turn with reads is followed by a new burst, so that a steady load never waits. */
+  /** Each turn with reads is followed by a new burst, so that under a steady load only the reads late in a long turn wait. */
   #beginBurst(config: Peer['context']['config']): void {
     const { clock } = this.#runtime;
     this.#awaitsTurn = this.#isBurstOver = false;
