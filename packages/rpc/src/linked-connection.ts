@@ -23,6 +23,8 @@ export interface Handshake<Made> {
   ask(made: Made, socket: Socket): Promise<boolean>;
   /** Hears that the connection will be cut soon, because the server's certificate is no longer vouched for. */
   onRetired(made: Made): void;
+  /** Whether nothing but the answers to earlier calls is taken from a retired connection, which may then stay for those. */
+  readonly awaitsAnswers?: boolean;
 }
 
 /**
@@ -63,7 +65,7 @@ export async function openLinked<Made>(options: LinkedOptions, handshake: Handsh
       throw new Error(`${address} has stopped answering`);
     // The caller has the connection by the next turn.
     const tell = (): void => runtime.timers.defer(() => socket.destroyed || handshake.onRetired(made));
-    for (const each of new Set([transport, socket])) onRetired(each, tell);
+    for (const each of new Set([transport, socket])) onRetired(each, tell, handshake.awaitsAnswers ? tell : undefined);
     onMade(() => handshake.ask(made, socket));
     return made;
   } catch (error) {

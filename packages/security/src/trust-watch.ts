@@ -2,7 +2,8 @@
 // its peer is withdrawn, or a certificate of the peer's chain expires. Whether the peer is still welcome is decided by its next handshake.
 //
 // After a rotation that is every old connection, since it was made with the former certificates. So a retired connection is not cut at once:
-// its protocol hears of the retirement, and has a moment to finish its calls and to send the next ones over a new connection.
+// its protocol hears of the retirement, and has a moment to finish its calls and to send the next ones over a new connection. A call may take
+// longer than any moment, as on a stalled disk. So a protocol that can refuse all further calls keeps the connection for its answers.
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
@@ -10,13 +11,22 @@ import { createSystemTimers, systemClock, type TimerHandle } from '@flotilla/run
 import { certificateTextsOf, issuerOf } from './pem-files.ts';
 
 const graceMs = 2_000;
+/** No caller waits this long for the answers on a retired connection. */
+const answersMs = 60_000;
 /** The wall clock may jump, so expiry is checked at least this often. */
 const expiryLookMs = { least: 1_000, most: 60_000 };
 /** The listeners of each connection, until it is retired. */
 const retirements = new WeakMap<Socket, (() => void)[] | 'retired'>();
 
-/** Calls `listener` when an encrypted connection is retired, which is destroyed two seconds later. Does nothing for other connections. */
-export function onRetired(socket: Socket, listener: () => void): void {
+/** What takes the place of each connection's cut. */
+const sealers = new WeakMap<Socket, () => void>();
+
+/**
+ * Calls `listener` when an encrypted connection is retired, which is destroyed two seconds later. Does nothing for other connections.
+ * With `seal`, that is called then instead, and the connection gets a minute for its answers. It must begin no call after `seal`.
+ */
+export function onRetired(socket: Socket, listener: () => void, seal?: () => void): void {
+  if (seal !== undefined) sealers.set(socket, seal);
   const listeners = retirements.get(socket) ?? [];
   if (listeners === 'retired') listener();
   else retirements.set(socket, [...listeners, listener]);
@@ -107,7 +117,13 @@ export class TrustWatch {
     this.#listener?.(socket, certificate, reason);
     // With this code a program's client of grpc-js ends the calls as unavailable, and not as an internal error.
     const error = Object.assign(new Error(reason), { code: 'ETIMEDOUT' });
-    this.#timers.after(graceMs, () => socket.on('error', () => {}).destroy(error));
+    const cut = (): void => void socket.on('error', () => {}).destroy(error);
+    this.#timers.after(graceMs, () => {
+      const seal = sealers.get(socket);
+      if (seal === undefined || socket.destroyed) return cut();
+      seal();
+      this.#timers.after(answersMs, cut);
+    });
     const listeners = retirements.get(socket) ?? [];
     retirements.set(socket, 'retired');
     if (listeners !== 'retired') for (const listener of listeners) listener();

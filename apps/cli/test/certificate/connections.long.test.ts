@@ -4,22 +4,32 @@ import { cp, mkdtemp, open, rm } from 'node:fs/promises';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { DiscoveryServer } from '@flotilla/discovery';
-import { callOpening, schedulerpb } from '@flotilla/protocol';
+import { callOpening, commandOpening, flotillapb, kvrpcpb, schedulerpb, tinykvpb } from '@flotilla/protocol';
 import { Connection, textFrame } from '@flotilla/rpc';
 import { createMemoryLogger, createSystemRuntime, type MemoryLogger, type Runtime } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles, createClusterAgent, dial, secureContextOptions } from '@flotilla/security';
-import { defaultServerConfig, type GrpcServer, serveUnary, startGrpcServer, startHttpServer } from '@flotilla/server';
+import {
+  createCommandProtocol,
+  defaultServerConfig,
+  type GrpcServer,
+  serveUnary,
+  startGrpcServer,
+  startHttpServer,
+} from '@flotilla/server';
 import { Registry } from 'prom-client';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { FakeStore, testContext } from '../../../../packages/server/test/fake-store.ts';
 import { until } from '../../../../packages/test-harness/test/until.ts';
 import { CertificateDirectory } from '../../src/certificate/certificate-directory.ts';
 import { createAuthority, issueCertificate } from '../../src/certificate/issue-certificate.ts';
 
 const dayMs = 86_400_000;
 const { Scheduler } = schedulerpb;
+const { rawPut } = tinykvpb.TinyKv;
 const node = { type: 'node' } as const;
 const root = { type: 'user', name: 'root' } as const;
 const loopback = ['127.0.0.1', 'localhost'];
@@ -299,6 +309,45 @@ describe('a connection ends when its peer is no longer vouched for', () => {
     const socket = await dial(address, undefined, ends.client).connected;
     await renew('client');
     expect(String((await once(socket, 'error'))[0])).toContain('an authority that was withdrawn');
+  }, 30_000);
+
+  test('a put that is under way is answered after both ends have retired it, and no later one is begun', async () => {
+    const { ends, renew } = await pair('slow');
+    const store = new FakeStore();
+    const gate = Promise.withResolvers<void>();
+    store.gate = gate.promise;
+    const options = { config: defaultServerConfig, runtime: ends.server };
+    const protocols = [createCommandProtocol({ ...options, store })];
+    const server = await startGrpcServer({ ...options, services: [], listen: '127.0.0.1:0', protocols });
+    onTestFinished(async () => void (await server.close()));
+    const patience = { connectTimeoutMs: 10_000, keepaliveTimeMs: 60_000, keepaliveTimeoutMs: 60_000 };
+    const address = `127.0.0.1:${server.address.port}`;
+    const connection = new Connection({ address, clusterId: 7, ...patience, runtime: ends.client });
+    onTestFinished(() => connection.close());
+    const heard: unknown[] = [];
+    const stream = await connection.batches(flotillapb.Commands.run, commandOpening, {
+      onMessage: ({ answers }) => heard.push(...answers.map(({ code, id }) => [id, code === 0])),
+      onEnd: () => heard.push('end'),
+    });
+    const put = (id: number, key: string) => {
+      const request = kvrpcpb.RawPutRequest.create({ context: testContext, key: Buffer.from(key) });
+      const command = { id, method: flotillapb.CommandMethod.RawPut, request: rawPut.requestSerialize(request) };
+      stream.write(flotillapb.CommandBatch.create({ commands: [command] }));
+    };
+    put(1, 'early');
+    // An empty key is refused at once, which shows that the first put was taken in.
+    put(2, '');
+    await until(() => heard.length === 1);
+    await renew('server');
+    await renew('client');
+    await setTimeout(2_500);
+    put(3, 'late');
+    await until(() => heard.length === 2);
+    gate.resolve();
+    stream.end();
+    await until(() => heard.includes('end'));
+    expect(heard).toEqual([[2, false], [3, false], [1, true], 'end']);
+    expect(store.data.size).toBe(1);
   }, 30_000);
 
   test("the server ends it when the client's certificate expires", async () => {

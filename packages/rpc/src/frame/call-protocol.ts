@@ -49,6 +49,7 @@ export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
       const methodOf = methodsFor(socket, identity);
       const paced = new PacedCalls(() => (socket.destroyed ? 0 : socket.writableLength));
       let open = 0;
+      let isSealed = false;
       const adjustFlow = (): void => {
         if (open >= config.maxConcurrentStreams || socket.writableNeedDrain) socket.pause();
         else socket.resume();
@@ -57,20 +58,18 @@ export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
         open -= 1;
         underWay -= 1;
         if (!socket.destroyed) {
-          // Calls that came together, such as requests for timestamps, mostly end together, and then share a write.
-          if (open > 0 && socket.writableCorked === 0) {
-            socket.cork();
-            realNextTick(() => socket.uncork());
-          }
-          socket.write(encodeFrame(flotillapb.CallAnswer, flotillapb.CallAnswer.create(answer)));
+          writeAnswer(socket, answer, open > 0);
           adjustFlow();
+          if (isSealed && open === 0) socket.end();
         }
         if (isDraining && underWay === 0) drained();
         return answer.response?.length ?? 0;
       };
-      onRetired(socket, () =>
-        socket.write(encodeFrame(flotillapb.CallAnswer, flotillapb.CallAnswer.create({ id: retirementId }))),
-      );
+      const seal = (): void => {
+        isSealed = true;
+        if (open === 0) socket.destroy();
+      };
+      onRetired(socket, () => writeAnswer(socket, { id: retirementId }, false), seal);
       socket.on('close', () => paced.resume());
       socket.on('drain', () => {
         paced.resume();
@@ -83,6 +82,7 @@ export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
         underWay += 1;
         adjustFlow();
         if (isDraining) end(unbegun(id, 'the server is shutting down'));
+        else if (isSealed) end(unbegun(id, 'the connection is retired'));
         else if (method === undefined && !isWhole()) end(unbegun(id, 'the server is still starting'));
         else if (method === undefined)
           end({ id, code: grpcStatus.UNIMPLEMENTED, details: `${path}: not offered here` });
@@ -112,6 +112,15 @@ export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
         signal,
       ),
   };
+}
+
+/** Calls that came together, such as requests for timestamps, mostly end together, and then share a write. */
+function writeAnswer(socket: Socket, answer: Answer, mayHaveCompany: boolean): void {
+  if (mayHaveCompany && socket.writableCorked === 0) {
+    socket.cork();
+    realNextTick(() => socket.uncork());
+  }
+  socket.write(encodeFrame(flotillapb.CallAnswer, flotillapb.CallAnswer.create(answer)));
 }
 
 function answerOf(response: Uint8Array): Answer {

@@ -36,7 +36,7 @@ export interface FramedConnectionEvents {
   onDrain(): void;
   /** The connection is over, by itself; with its cause unless the other side has ended it in order. */
   onEnd(cause: unknown): void;
-  /** The connection will be cut soon, because the server's certificate is no longer vouched for. */
+  /** The server's certificate is no longer vouched for, so that nothing new may be sent. This may be told twice. */
   onRetired?(): void;
 }
 
@@ -68,6 +68,7 @@ export function openFrames(
     shake: (socket, signal) => greet(socket, { ...options, signal }, events),
     ask: (_connection, socket) => askForSign(socket, options.runtime),
     onRetired: () => events.onRetired?.(),
+    awaitsAnswers: events.onRetired !== undefined,
   });
 }
 

@@ -47,7 +47,8 @@ export function createCommandProtocol(options: CommandProtocolOptions): PortProt
     socket.on('drain', () => stream.drained());
     socket.on('close', () => stream.closed());
     if (isDraining) stream.drain();
-    onRetired(socket, () => stream.drain());
+    const drain = (): void => stream.drain();
+    onRetired(socket, drain, drain);
     return (payload) => stream.take(payload);
   };
   const protocol = createFramedProtocol({
