@@ -10,6 +10,7 @@ import type { StorageNodeConfig } from './config.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { PlaygroundLink } from './playground-link.ts';
 import { currentEndpoints, type SchedulerLink } from './scheduler-link.ts';
+import type { WaitListener } from './start-wait.ts';
 import type { ServingStore } from './store.ts';
 import { trustedSitesOfNode } from './trusted-sites.ts';
 
@@ -19,6 +20,7 @@ export interface NodeConsoleParts {
   readonly runtime: Runtime;
   readonly cleanup: CleanupStack;
   readonly playground: PlaygroundLink | undefined;
+  readonly onWait?: WaitListener | undefined;
 }
 
 /** The console of a node, which is there before the node has joined its cluster. */
@@ -26,6 +28,7 @@ export class NodeConsole {
   readonly pages: Console;
   readonly #parts: NodeConsoleParts;
   #cluster: ConsoleCluster | undefined;
+  #waitsFor: (() => string) | undefined;
 
   constructor(parts: NodeConsoleParts) {
     this.#parts = parts;
@@ -33,6 +36,7 @@ export class NodeConsole {
     const { hosts, origins } = trustedSitesOfNode(config);
     this.pages = createConsole({
       cluster: () => this.#cluster,
+      waitsFor: () => this.#waitsFor?.(),
       hostNames: hosts,
       origins,
       isEditable:
@@ -41,6 +45,17 @@ export class NodeConsole {
       runtime,
     });
   }
+
+  /** Lets the pages say for whom the start waits, and passes that on to the node's own listener. */
+  readonly onWait: WaitListener = (waitsFor) => {
+    const wait = new DisposableStack();
+    wait.use(this.#parts.onWait?.(waitsFor));
+    this.#waitsFor = waitsFor;
+    wait.defer(() => {
+      this.#waitsFor = undefined;
+    });
+    return wait;
+  };
 
   /** Opens the traffic history that the node records for the console. */
   async openHistory({ path }: DataDirectory): Promise<StoreHistory> {

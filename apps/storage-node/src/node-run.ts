@@ -171,7 +171,7 @@ async function start(context: StartContext): Promise<NodeRun> {
       ? await openDatabases(steps.directory, cleanup, runtime, context.signal)
       : undefined;
   await steps.renewMember(address);
-  const starting = { ...context, directory: steps.directory, host, address };
+  const starting = { ...context, directory: steps.directory, host, address, onWait: nodeConsole.onWait };
   const founding = new Founding(starting);
   const linking = linkScheduler({ ...starting, founding, guard, members, ...storeFactsOf(early, opened) });
   const link = await (early === undefined

@@ -113,7 +113,7 @@ export {
 export { path } from './rows/path.ts';
 export type { GroupBy, Where } from './rows/where-calls.ts';
 export { shellWord } from './shell-word.ts';
-export { withTemporalTexts } from './temporal-parts.ts';
+export { temporalOperandOf, withTemporalTexts } from './temporal-parts.ts';
 export {
   type CollectionKinds,
   type CollectionSample,
@@ -132,6 +132,7 @@ export { tupleOfText, valueOfText } from './text/value-text.ts';
 export { misfitOfWhere, missingFieldOf } from './text/where-misfit.ts';
 export { needsQuotes, whereOfTexts } from './text/where-text.ts';
 export { encodeStructured, structuredText, textOfValue } from './values/structured-value.ts';
+export { temporalOfOperand } from './values/temporal-operand.ts';
 export { decodeTuple, encodeTuple, type TupleKey } from './values/tuple-key.ts';
 export { bytesOfText, type ValueCodec } from './values/value-codec.ts';
 export type { InputOf, OutputOf, ValueSchema } from './values/value-schema.ts';

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
-import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { useId } from 'preact/hooks';
 import { type Change, failureText, underWayText } from './change.ts';
+import { useModal } from './modal.ts';
 import { Notice } from './notice.tsx';
 
 interface OfChange {
@@ -49,11 +50,10 @@ interface ChangeDialogProps extends OfChange {
   readonly children: ComponentChildren;
 }
 
-/** Asks before a change, and stays open until its outcome is known. Escape cancels, and pressing Enter at once changes nothing. */
+/** Asks before a change, and stays open until its outcome is known. Escape cancels, and Enter confirms only in a field. */
 export function ChangeDialog({ change, title, confirm, onConfirm, onClose, children }: ChangeDialogProps) {
-  const dialog = useRef<HTMLDialogElement>(null);
+  const dialog = useModal();
   const titleId = useId();
-  useLayoutEffect(() => dialog.current?.showModal(), []);
   const onClosed = (): void => {
     // A browser that does not know `closedby` lets Escape through.
     if (change.isUnderWay) dialog.current?.showModal();
@@ -71,11 +71,21 @@ export function ChangeDialog({ change, title, confirm, onConfirm, onClose, child
       aria-labelledby={titleId}
     >
       <h2 id={titleId}>{title}</h2>
-      {children}
+      <form
+        noValidate
+        onSubmit={(event) => {
+          event.preventDefault();
+          onConfirm();
+        }}
+      >
+        {children}
+        {/* Enter submits a form of several fields only if it has such a button. */}
+        <button type="submit" hidden />
+      </form>
       <ChangeNotice change={change} />
       <div class="controls">
         <ChangeButton change={change} onClick={() => dialog.current?.close()}>
-          {change.error?.isFinal === false ? 'Close' : 'Cancel'}
+          {change.error?.isUnchanged === false ? 'Close' : 'Cancel'}
         </ChangeButton>
         <ChangeButton change={change} class="danger" onClick={onConfirm}>
           {confirm}

@@ -20,7 +20,7 @@ export interface Change<Input = void> {
   /** Does nothing while the change is under way. */
   readonly start: (input: Input) => void;
   readonly isUnderWay: boolean;
-  /** Why the last attempt has failed. Unless the error `isFinal`, the change may have happened all the same. */
+  /** Why the last attempt has failed. Unless the error `isUnchanged`, the change may have happened all the same. */
   readonly error: RequestError | undefined;
   /** Forgets the error. */
   readonly reset: () => void;
@@ -69,8 +69,8 @@ export function useChange<Input = void, Answer = unknown>(options: ChangeOptions
 }
 
 /** Says why a change has failed, and whether it may have happened. */
-export function failureText({ isFinal, message }: RequestError): string {
-  if (isFinal) return `Nothing was changed. ${message}`;
+export function failureText({ isUnchanged, message }: RequestError): string {
+  if (isUnchanged) return `Nothing was changed. ${message}`;
   return `The outcome is unknown: the change may have been made, or may still be. ${message} Look before you try again.`;
 }
 

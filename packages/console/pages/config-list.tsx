@@ -1,5 +1,5 @@
 import { useRef, useState } from 'preact/hooks';
-import type { ConfigEntries, ConfigEntryView } from '../src/api/coordination.ts';
+import type { ConfigEntries, ConfigEntryView, DeletedConfig } from '../src/api/coordination.ts';
 import { visibleText } from '../src/visible-text.ts';
 import { field, useAddress } from './address.ts';
 import { Column } from './column.tsx';
@@ -8,7 +8,7 @@ import { counted, moment, whole } from './quantity.ts';
 import { useRead } from './read.ts';
 import { View } from './view.tsx';
 
-const fields = { search: field.text(), page: field.positive() };
+const fields = { search: field.text(), page: field.positive(), deleted: field.flag() };
 
 /** Lists the configuration values in pages, with a search over all keys. */
 export function ConfigList({ chosen }: { readonly chosen: string }) {
@@ -57,8 +57,36 @@ export function ConfigList({ chosen }: { readonly chosen: string }) {
           </>
         )}
       </View>
+      <label class="controls">
+        <input type="checkbox" checked={view.deleted} onChange={() => setView({ deleted: !view.deleted })} />
+        Show deleted keys
+      </label>
+      {view.deleted && <DeletedKeys search={view.search} linkToKey={linkToKey} />}
       {isAdding && <AddDialog onClose={() => setAdding(false)} />}
     </section>
+  );
+}
+
+/** Leads to the histories of deleted values. This reads the keys of all versions, so it is not repeated by itself. */
+function DeletedKeys({ search, linkToKey }: { readonly search: string } & Pick<EntriesProps, 'linkToKey'>) {
+  return (
+    <View reading={useRead<DeletedConfig>('api/config/deleted', { search })} what="the deleted keys">
+      {({ keys, matchCount }) => (
+        <>
+          <p class="soft">
+            {counted(matchCount, 'deleted key')}
+            {search !== '' && ` with “${search}”`}.{keys.length < matchCount && ` These are the first ${keys.length}.`}
+          </p>
+          <ul class="plain">
+            {keys.map((key) => (
+              <li key={key}>
+                <a href={linkToKey(key)}>{visibleText(key)}</a>
+              </li>
+            ))}
+          </ul>
+        </>
+      )}
+    </View>
   );
 }
 

@@ -71,9 +71,10 @@ function KeyBrowser({ kinds, place, onRawKeys }: KeyBrowserProps & { readonly ki
   const closeKey = (): void => go(linkToPlace({ collection }));
   const openNew = (): void => {
     if (chosen !== undefined) closeKey();
-    setNew(true);
+    // The user may have chosen to keep the draft of the opened key.
+    setNew(chosen === undefined || location.hash === linkToPlace({ collection }));
   };
-  const editing = { collection, isEditable };
+  const editing = { collection, isEditable, values: kinds.values };
   return (
     <>
       {queue !== undefined && (
@@ -93,7 +94,7 @@ function KeyBrowser({ kinds, place, onRawKeys }: KeyBrowserProps & { readonly ki
       </div>
       {collection !== undefined && <FilterBar />}
       {isRawStart && list.prefix && page.pairs[0]?.key !== list.prefix && <ElsewhereHint name={list.prefix} />}
-      {isNew && <ValueEditor {...editing} keyFormat={format} values={kinds.values} onClose={() => setNew(false)} />}
+      {isNew && <ValueEditor {...editing} keyFormat={format} onClose={() => setNew(false)} />}
       {chosen !== undefined && <ChosenKey key={chosen} {...editing} name={chosen} onClose={closeKey} />}
       {isBuilding ? (
         <p class="notice" role="status">

@@ -34,13 +34,13 @@ export function EntryFactList({ facts: { expiresAtMs, version } }: { readonly fa
 
 interface ExpiryFieldProps {
   readonly choice: ExpiryChoice;
-  /** Whether the key has an expiry that it could keep. */
-  readonly hasExpiry: boolean;
+  /** Whether the key exists, and so has an expiry, or the lack of one, to keep. */
+  readonly canKeep: boolean;
   readonly onChange: (choice: ExpiryChoice) => void;
 }
 
 /** Lets the user keep, clear or set a key's expiry. */
-export function ExpiryField({ choice, hasExpiry, onChange }: ExpiryFieldProps) {
+export function ExpiryField({ canKeep, choice, onChange }: ExpiryFieldProps) {
   return (
     <div class="controls">
       <label>
@@ -49,7 +49,7 @@ export function ExpiryField({ choice, hasExpiry, onChange }: ExpiryFieldProps) {
           value={choice.kind}
           onChange={(event) => onChange({ ...choice, kind: event.currentTarget.value as ExpiryChoice['kind'] })}
         >
-          {hasExpiry && <option value="kept">as before</option>}
+          {canKeep && <option value="kept">as it does now</option>}
           <option value="never">never</option>
           <option value="after">after</option>
         </select>

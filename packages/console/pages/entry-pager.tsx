@@ -3,7 +3,8 @@ import type { DataPage } from '../src/api/data.ts';
 import { pairsOfPage } from '../src/page-size.ts';
 import { useDataAddress } from './data-view.ts';
 import type { KeyList } from './key-list.ts';
-import { whole } from './quantity.ts';
+import { clock, whole } from './quantity.ts';
+import { readAgain } from './read.ts';
 
 /** Says how many entries are shown, and how many are selected. */
 export function EntryCount({ list: { page, total } }: { readonly list: KeyList }) {
@@ -21,6 +22,19 @@ export function EntryCount({ list: { page, total } }: { readonly list: KeyList }
           Count again
         </button>
       )}
+    </p>
+  );
+}
+
+/** Says when the rows were read, and reads them again. A list does not follow changes by itself, because a filter or a sort may be costly. */
+export function ListAge({ list: { page } }: { readonly list: KeyList }) {
+  if (page.value === undefined) return null;
+  return (
+    <p class="soft list-age">
+      As of {clock(page.atMs)}{' '}
+      <button type="button" onClick={() => void readAgain()}>
+        Refresh
+      </button>
     </p>
   );
 }
@@ -53,7 +67,9 @@ export function Pager({ list: { page, total } }: { readonly list: KeyList }) {
       </nav>
     );
   }
-  const pages = count === undefined ? undefined : Math.max(1, Math.ceil(count / pairsOfPage));
+  // The count may be that of the page before, and the list may have grown since.
+  const leastPages = page.value?.pairs.length ? number + Number(page.value.hasMore) : 1;
+  const pages = count === undefined ? undefined : Math.max(leastPages, Math.ceil(count / pairsOfPage));
   const hasNext = page.value?.hasMore ?? number < (pages ?? 0);
   return (
     <nav class="pager" aria-label="Pages of keys">

@@ -79,7 +79,7 @@ export function EntryTable({ canSort, columns, format, onField, pairs, place }: 
                 title={titleOfField(name)}
                 by={{ ...byKey, sort: name }}
                 address={address}
-                isEnabled={canSort}
+                isEnabled={canSort && (name === view.sort || hasOrder(pairs, name))}
               />
             ))}
             {hasValues && <SortColumn title="Value" by={byValue} address={address} isEnabled={canSort} />}
@@ -116,6 +116,14 @@ export function EntryTable({ canSort, columns, format, onField, pairs, place }: 
       </table>
     </div>
   );
+}
+
+/** Whether sorting by a field could change the order of these rows. */
+function hasOrder(pairs: readonly PairView[], name: string): boolean {
+  const cells = pairs.flatMap(({ fields = [] }) =>
+    fields.filter((field) => field.name === name && field.type !== 'null'),
+  );
+  return cells.length === 0 || cells.some(({ isUnordered }) => !isUnordered);
 }
 
 interface SortColumnProps {

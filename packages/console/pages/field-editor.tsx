@@ -1,11 +1,20 @@
 import type { ComponentChildren } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { DataValue, FieldChange, FieldText, FieldType, PairView } from '../src/api/data.ts';
+import { useRef, useState } from 'preact/hooks';
+import {
+  type DataValue,
+  type FieldChange,
+  type FieldText,
+  type FieldType,
+  jsonTypes,
+  type PairView,
+  structuredTypes,
+} from '../src/api/data.ts';
 import { visibleText } from '../src/visible-text.ts';
 import { useChange } from './change.ts';
 import { ChangeDialog } from './change-controls.tsx';
 import { titleOfField } from './entry-columns.tsx';
 import { nameOfKey } from './key-format.tsx';
+import { useModal } from './modal.ts';
 import { useRead } from './read.ts';
 import { post } from './request.ts';
 import { PresentText } from './value-draft.tsx';
@@ -40,7 +49,7 @@ export function FieldEditor(props: FieldEditorProps) {
       <ReadNotice reading={entry} what="the field" />
       {entry.value !== undefined && field === undefined && <p class="notice">{goneText}</p>}
       {field && <FieldInput field={field} isEditable={false} onInput={() => {}} />}
-      {field && <p class="soft">Type: {field.type}</p>}
+      {field && <p class="soft">Type: {titleOfType(field.type, entry.value?.structured !== undefined)}</p>}
     </FieldDialog>
   );
 }
@@ -68,8 +77,7 @@ interface FieldDialogProps {
 
 /** The dialog while there is nothing to change. */
 function FieldDialog({ children, onClose, title }: FieldDialogProps) {
-  const dialog = useRef<HTMLDialogElement>(null);
-  useLayoutEffect(() => dialog.current?.showModal(), []);
+  const dialog = useModal();
   return (
     <dialog class="question" ref={dialog} onClose={onClose} aria-label={title}>
       <h2>{title}</h2>
@@ -91,10 +99,9 @@ function FieldForm({
   usualType,
 }: FieldEditorProps & { readonly entry: DataValue }) {
   const isStructured = entry.structured !== undefined;
+  const choices: readonly FieldType[] = isStructured ? [...jsonTypes, ...structuredTypes] : jsonTypes;
   const [first] = useState(fieldOf(entry, name));
-  const [field, setField] = useState(
-    first ?? asType('', (usualType === 'date' || usualType === 'bigint') && !isStructured ? 'string' : usualType),
-  );
+  const [field, setField] = useState(first ?? asType('', choices.includes(usualType) ? usualType : 'string'));
   const [isRemoved, setRemoved] = useState(false);
   const save = useChange({
     send: (change: FieldChange) => post('api/data/field', change),
@@ -119,13 +126,7 @@ function FieldForm({
       onConfirm={submit}
       onClose={onClose}
     >
-      <form
-        class="editor"
-        onSubmit={(event) => {
-          event.preventDefault();
-          submit();
-        }}
-      >
+      <div class="editor">
         <Owner pair={pair} isMissing={first === null} />
         {!isRemoved && (
           <FieldInput
@@ -142,13 +143,11 @@ function FieldForm({
               value={isRemoved ? '' : field.type}
               onChange={(event) => choose(event.currentTarget.value)}
             >
-              <option value="string">string</option>
-              <option value="number">number</option>
-              {isStructured && <option value="bigint">bigint</option>}
-              <option value="boolean">boolean</option>
-              {isStructured && <option value="date">date</option>}
-              <option value="null">null</option>
-              <option value="other">{isStructured ? 'any value, as Node prints it' : 'any JSON'}</option>
+              {choices.map((type) => (
+                <option key={type} value={type}>
+                  {titleOfType(type, isStructured)}
+                </option>
+              ))}
               {first !== null && <option value="">none: remove the field</option>}
             </select>
           </label>
@@ -166,15 +165,27 @@ function FieldForm({
           </>
         )}
         <p class="soft">Applications see the change at once, and there is no way back.</p>
-        {/* Enter submits a form of several fields only if it has such a button. */}
-        <button type="submit" hidden />
-      </form>
+      </div>
     </ChangeDialog>
   );
 }
 
+function titleOfType(type: FieldType, isStructured: boolean): string {
+  if (type === 'other') return isStructured ? 'any value, as Node prints it' : 'any JSON';
+  return /^[A-Z]/.test(type) ? `Temporal.${type}` : type;
+}
+
 function asType(text: string, type: FieldType): FieldText {
   return { type, text: type === 'boolean' ? String(text === 'true') : text };
+}
+
+/** A text of one line takes Enter as every other field does. */
+function submitSingleLine(event: KeyboardEvent & { readonly currentTarget: HTMLTextAreaElement }): void {
+  const { form, value } = event.currentTarget;
+  if (event.key !== 'Enter' || event.shiftKey || event.isComposing || value.includes('\n')) return;
+  event.preventDefault();
+  // A held key may be the one that has opened the dialog.
+  if (!event.repeat) form?.requestSubmit();
 }
 
 interface FieldInputProps {
@@ -191,7 +202,16 @@ function FieldInput({ field: { text, type }, isEditable, onInput }: FieldInputPr
       onInput(currentTarget.value),
   };
   if (type === 'null') return null;
-  if (type === 'string' || type === 'other') return <textarea {...input} spellcheck={false} readOnly={!isEditable} />;
+  if (type === 'string' || type === 'other') {
+    return (
+      <>
+        <textarea {...input} spellcheck={false} readOnly={!isEditable} onKeyDown={submitSingleLine} />
+        {isEditable && !text.includes('\n') && (
+          <p class="soft">Enter writes the field. Shift+Enter begins a new line.</p>
+        )}
+      </>
+    );
+  }
   return (
     <div class="controls">
       {type === 'boolean' ? (
@@ -200,7 +220,7 @@ function FieldInput({ field: { text, type }, isEditable, onInput }: FieldInputPr
           <option value="false">false</option>
         </select>
       ) : (
-        <input {...input} type="text" size={26} readOnly={!isEditable} />
+        <input {...input} type="text" size={Math.max(26, text.length)} readOnly={!isEditable} />
       )}
       {type === 'date' && isEditable && (
         <label>

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { useDataAddress } from './data-view.ts';
+import { readAgain } from './read.ts';
 
 /** The text of a field, and the condition that it has put into the address; empty if none. */
 interface Row {
@@ -11,18 +12,21 @@ interface Row {
 export function FilterBar() {
   const { select, view } = useDataAddress();
   const [typed, setTyped] = useState(rowsOf(view.where));
+  const isInForce = (some: readonly Row[]): boolean => JSON.stringify(whereOf(some)) === JSON.stringify(view.where);
   // Back and a link change the conditions from outside.
-  const rows = JSON.stringify(whereOf(typed)) === JSON.stringify(view.where) ? typed : rowsOf(view.where);
+  const rows = isInForce(typed) ? typed : rowsOf(view.where);
   const show = (next: readonly Row[]): void => {
     setTyped(next);
-    if (JSON.stringify(whereOf(next)) !== JSON.stringify(view.where)) select({ where: whereOf(next) });
+    if (!isInForce(next)) select({ where: whereOf(next) });
   };
   return (
     <form
       class="controls filter"
       onSubmit={(event) => {
         event.preventDefault();
-        show(rowsOf(rows.map(({ draft }) => draft).filter((text) => text.trim() !== '')));
+        const next = rowsOf(rows.map(({ draft }) => draft).filter((text) => text.trim() !== ''));
+        if (isInForce(next)) void readAgain();
+        show(next);
       }}
     >
       {rows.map(({ draft, inForce }, at) => (

@@ -1,6 +1,6 @@
 import { Fragment } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { JobDetail, JobView } from '../src/api/queues.ts';
+import type { JobDetail, JobRemoved, JobView } from '../src/api/queues.ts';
 import { useAddress } from './address.ts';
 import { useCardFocus } from './card-focus.ts';
 import { useChange } from './change.ts';
@@ -26,7 +26,7 @@ const actions = {
     confirm: 'Retry it',
     effect: 'returns to its queue with all its attempts, and a worker runs it again.',
     done: 'The job was returned to its queue.',
-    ifGone: 'The job was retried, and has left the queue since. A job leaves when a worker has finished it.',
+    ifGone: 'The job was retried, and has left the queue since. Either a worker has finished it, or it was removed.',
   },
   remove: {
     title: 'Remove this job?',
@@ -36,6 +36,9 @@ const actions = {
     ifGone: 'The queue no longer holds this job.',
   },
 };
+
+const replacementRemoved =
+  'A worker has taken the job meanwhile, and goes on with it. Only the job that was to replace it was removed.';
 
 /** An action, with the job as it was shown when the user chose the action. */
 interface JobAction {
@@ -50,8 +53,8 @@ export function JobCard({ place, id, everyMs }: JobCardProps) {
   const [asked, setAsked] = useState<JobAction | undefined>(undefined);
   const [made, setMade] = useState<JobAction | undefined>(undefined);
   const change = useChange({
-    send: ({ name }: JobAction) => post(`api/queues/${name}`, { queue, id }),
-    done: (_answer, { name }) => actions[name].done,
+    send: ({ name }: JobAction) => post<JobRemoved>(`api/queues/${name}`, { queue, id }),
+    done: ({ isStillRunning }, { name }) => (isStillRunning ? replacementRemoved : actions[name].done),
     onDone: (_answer, action) => {
       setAsked(undefined);
       setMade(action);

@@ -1,5 +1,6 @@
 import type { DataKinds, DataTuple, EntryFacts } from '../src/api/data.ts';
 import { fromBase64, hexOf, labelOf, read, toBase64 } from './byte-text.ts';
+import { Notice } from './notice.tsx';
 import { useRead } from './read.ts';
 import { type Reading, readingOf } from './reading.ts';
 import { RequestError } from './request.ts';
@@ -69,18 +70,22 @@ interface KeyFieldProps {
 
 /** The field for a new key, with its format. */
 export function KeyField({ value: { typed, format }, hasTuples, onChange }: KeyFieldProps) {
+  const hasSpace = format === 'text' && typed !== typed.trim();
   return (
-    <div class="controls">
-      <label class="wide">
-        Key
-        <input
-          type="text"
-          placeholder={keyExamples[format]}
-          value={typed}
-          onInput={(event) => onChange({ typed: event.currentTarget.value, format })}
-        />
-      </label>
-      <KeyFormatSelect format={format} hasTuples={hasTuples} onChange={(next) => onChange({ typed, format: next })} />
-    </div>
+    <>
+      <div class="controls">
+        <label class="wide">
+          Key
+          <input
+            type="text"
+            placeholder={keyExamples[format]}
+            value={typed}
+            onInput={(event) => onChange({ typed: event.currentTarget.value, format })}
+          />
+        </label>
+        <KeyFormatSelect format={format} hasTuples={hasTuples} onChange={(next) => onChange({ typed, format: next })} />
+      </div>
+      <Notice role="status" text={hasSpace ? 'The key begins or ends with a space.' : ''} />
+    </>
   );
 }

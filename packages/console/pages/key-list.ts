@@ -60,7 +60,7 @@ export function useKeyList({ collection, format, isReady, view }: KeySearch): Ke
   const page = prefix === undefined ? { ...key, value: undefined } : read;
   const known = page.value && totalOf(page.value, offset);
   const needsCount = collection !== undefined && page.value !== undefined && known === undefined;
-  const counted = useCount(selection, needsCount);
+  const counted = useCount(selection, { offset: ofCollection.offset, cursor }, needsCount);
   return { page, prefix, total: known === undefined ? counted : { ...counted, count: known, error: undefined } };
 }
 
@@ -70,13 +70,16 @@ function totalOf({ hasMore, pairs, total }: DataPage, offset: number | undefined
   return total ?? (isLast ? offset + pairs.length : undefined);
 }
 
-/** A count that has run out of time is repeated only on request, since it would keep the nodes busy for as long as the page is open. */
-function useCount(selection: Query, isNeeded: boolean): Total {
+/**
+ * Counts anew for each page, so that the total is as fresh as the rows. A count that has run out of time is repeated only on request, since
+ * it would keep the nodes busy for as long as the page is open.
+ */
+function useCount(selection: Query, ofPage: Query, isNeeded: boolean): Total {
   const asked = JSON.stringify(selection);
   const [attempt, setAttempt] = useState(0);
   const [late, setLate] = useState<{ readonly asked: string; readonly error: RequestError } | undefined>(undefined);
   const hasGivenUp = late?.asked === asked;
-  const query = { ...selection, attempt: attempt === 0 ? undefined : String(attempt) };
+  const query = { ...selection, ...ofPage, attempt: attempt === 0 ? undefined : String(attempt) };
   const { error, state, value } = useRead<DataCount>('api/data/count', query, { isEnabled: isNeeded && !hasGivenUp });
   useEffect(() => {
     if (error?.status === 504) setLate({ asked, error });

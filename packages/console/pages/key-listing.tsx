@@ -3,7 +3,7 @@ import type { DataKinds, DataPage, FieldType, PairView } from '../src/api/data.t
 import type { DataPlace } from './data-place.ts';
 import { type ListView, useDataAddress } from './data-view.ts';
 import { ColumnChoice, useColumns } from './entry-columns.tsx';
-import { EntryCount, Pager } from './entry-pager.tsx';
+import { EntryCount, ListAge, Pager } from './entry-pager.tsx';
 import { EntryTable, PairTable } from './entry-table.tsx';
 import { FieldEditor, type OpenedField } from './field-editor.tsx';
 import type { KeyFormat } from './key-format.tsx';
@@ -36,6 +36,7 @@ export function KeyListing({ format, isEditable, kinds, list, place }: KeyListin
       <Notice role="status" text={page?.warning ?? ''} />
       <div class="listing-bar">
         {collection !== undefined && <EntryCount list={list} />}
+        <ListAge list={list} />
         {collection !== undefined && <ColumnChoice columns={columns} />}
         <Pager list={list} />
       </div>

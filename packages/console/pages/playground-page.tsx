@@ -5,6 +5,7 @@ import { ChangeNotice } from './change-controls.tsx';
 import { HealthCard } from './health-card.tsx';
 import { useLive } from './live.ts';
 import { deeds, hasConsole, NodeCard } from './node-card.tsx';
+import { useRead } from './read.ts';
 import { RegionMatrix } from './region-matrix.tsx';
 import { mergeRegions, type RegionTable } from './region-table.ts';
 import { post, type RequestError } from './request.ts';
@@ -13,7 +14,6 @@ import { View } from './view.tsx';
 import { WorkloadCard } from './workload-card.tsx';
 
 interface Topics {
-  readonly playground: Playground;
   readonly glance: Glance;
   readonly regions: RegionTable;
 }
@@ -23,7 +23,9 @@ const lastAnswerMs = 1_000;
 
 /** The page that injects faults into the nodes of a playground and shows the cluster heal. */
 export function PlaygroundPage() {
-  const live = useLive<Topics>(['playground', 'glance', 'regions'], { regions: mergeRegions });
+  const live = useLive<Topics>(['glance', 'regions'], { regions: mergeRegions });
+  // A node without a majority has no live topics while it starts, but lists the nodes.
+  const nodes = useRead<Playground>('api/playground', {}, { everyMs: 300 });
   const health = live.of('glance');
   const stores = health.value?.stores ?? [];
   const silentStores = stores.filter(({ state }) => state === 'silent').map(({ id }) => id);
@@ -31,7 +33,7 @@ export function PlaygroundPage() {
   return (
     <>
       <p>Take a node away, and watch the others go on. Every acknowledged write survives.</p>
-      <View reading={live.of('playground')} what="the nodes">
+      <View reading={nodes} what="the nodes">
         {(playground) => <Faults playground={playground} stores={stores} />}
       </View>
       <h2>What this node sees</h2>

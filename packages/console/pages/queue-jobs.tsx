@@ -1,6 +1,6 @@
 import { useRef } from 'preact/hooks';
 import type { JobPage, Schedules } from '../src/api/queues.ts';
-import { useAddress } from './address.ts';
+import { go, useAddress } from './address.ts';
 import { Column } from './column.tsx';
 import { JobCard } from './job-card.tsx';
 import { errorHeadline, valueText } from './job-text.ts';
@@ -32,11 +32,31 @@ export function QueueJobs({ place }: PartProps) {
             </a>
           ))}
         </nav>
+        <JobSearch place={place} />
         {place.job !== undefined && <JobCard key={place.job} place={place} id={place.job} everyMs={everyMs} />}
         <JobList place={place} />
       </section>
       <QueueSchedules place={place} />
     </>
+  );
+}
+
+/** Opens a job by its id, in whatever state and on whatever page it is. */
+function JobSearch({ place }: PartProps) {
+  const { linkTo } = useAddress(jobPageFields);
+  const input = useRef<HTMLInputElement>(null);
+  const open = (event: Event): void => {
+    event.preventDefault();
+    go(linkTo({}, linkToQueue({ ...place, job: input.current?.value })));
+  };
+  return (
+    <form class="controls" onSubmit={open}>
+      <label class="search">
+        Id of a job
+        <input ref={input} type="search" required autocapitalize="off" spellcheck={false} />
+      </label>
+      <button type="submit">Find</button>
+    </form>
   );
 }
 

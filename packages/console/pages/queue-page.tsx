@@ -26,7 +26,7 @@ export function QueuePage({ rest }: PageProps) {
       <View reading={live.of('queues')} what="the counts">
         {({ queues }) => {
           const own = queues.filter(({ name }) => name === place.queue);
-          return own.length > 0 && <QueueTable queues={own} />;
+          return own.length > 0 ? <QueueTable queues={own} /> : <UnknownQueue name={place.queue} />;
         }}
       </View>
       <QueueJobs key={place.queue} place={place} />
@@ -40,6 +40,10 @@ function NoQueues() {
       There are no queues. A program makes one with <code>db.queue(name).add(value)</code>.
     </p>
   );
+}
+
+function UnknownQueue({ name }: { readonly name: string }) {
+  return <p class="notice">There is no queue named “{name}”. A queue appears with its first job or schedule.</p>;
 }
 
 function QueueTable({ queues }: Queues) {

@@ -30,6 +30,11 @@ export class RequestError extends Error {
     return this.status !== undefined && this.status < 500;
   }
 
+  /** Whether a change has certainly not been made. Unless the error `isFinal`, another attempt may succeed. */
+  get isUnchanged(): boolean {
+    return this.isFinal || (this.body as { readonly isUnchanged?: unknown } | undefined)?.isUnchanged === true;
+  }
+
   /** Whether a write was refused that `force` would let through. */
   get needsForce(): boolean {
     return this.status === 422;

@@ -11,6 +11,7 @@ import type { PageProps } from './page.ts';
 import { PlaygroundPage } from './playground-page.tsx';
 import { zone } from './quantity.ts';
 import { QueuePage } from './queue-page.tsx';
+import { ReachNotice } from './reach-notice.tsx';
 import { useRead } from './read.ts';
 import { RegionPage } from './region-page.tsx';
 import { isOfDirectory, source } from './source.ts';
@@ -21,10 +22,12 @@ interface Page {
   readonly path: string;
   readonly title: string;
   readonly Content: ComponentType<PageProps>;
+  /** Whether the page has the findings about the cluster's health. */
+  readonly showsHealth?: true;
 }
 
 const nodePages: readonly Page[] = [
-  { path: '', title: 'At a glance', Content: GlancePage },
+  { path: '', title: 'At a glance', Content: GlancePage, showsHealth: true },
   { path: 'top', title: 'Top', Content: TopPage },
   { path: 'regions', title: 'Regions', Content: RegionPage },
   { path: 'why', title: 'Why', Content: DecisionPage },
@@ -32,7 +35,7 @@ const nodePages: readonly Page[] = [
   { path: 'data', title: 'Data', Content: DataBrowser },
   { path: 'queues', title: 'Queues', Content: QueuePage },
   { path: 'transactions', title: 'Transactions', Content: TransactionPage },
-  { path: 'playground', title: 'Playground', Content: PlaygroundPage },
+  { path: 'playground', title: 'Playground', Content: PlaygroundPage, showsHealth: true },
 ];
 
 /** The directory of a program has no nodes and no scheduling to show. */
@@ -68,6 +71,7 @@ export function Shell() {
       </header>
       <main tabIndex={-1}>
         <h1>{page.title}</h1>
+        {!isOfDirectory && !page.showsHealth && <ReachNotice />}
         <page.Content key={page.path} rest={place.rest} />
         <OutcomeBar />
       </main>

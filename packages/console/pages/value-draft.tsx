@@ -29,7 +29,7 @@ const formats: readonly (readonly [ByteFormat, string])[] = [
 export function useDraft({ collection, pair, values }: DraftOrigin) {
   const [stored] = useState(() => fromBase64(pair?.value ?? ''));
   // Programs read a collection's values as JSON unless they say otherwise, also plain strings and numbers.
-  const [expectsJson] = useState(() => collection !== undefined && (pair ? holdsJson(stored) : values !== 'other'));
+  const [expectsJson] = useState(() => collection !== undefined && values !== 'other' && (!pair || holdsJson(stored)));
   const typedValue = useTypedValue(stored, expectsJson);
   const [shownNotation] = useState(pair === undefined && values === 'structured' ? '' : pair?.structured);
   // `undefined` while the bytes are edited.
@@ -38,7 +38,8 @@ export function useDraft({ collection, pair, values }: DraftOrigin) {
     if (notation === undefined) return { value: toBase64(typedValue.current()) };
     return notation === pair?.structured ? { value: pair.value } : { structured: notation };
   };
-  return { ...typedValue, content, expectsJson, notation, setNotation, shownNotation, stored };
+  const isEdited = notation === undefined ? typedValue.isEdited : notation !== shownNotation;
+  return { ...typedValue, content, expectsJson, isEdited, notation, setNotation, shownNotation, stored };
 }
 
 interface ValueFieldProps {
@@ -97,7 +98,8 @@ function useTypedValue(stored: Uint8Array, expectsJson: boolean) {
     setTyped(text);
     setExact(undefined);
   };
-  return { current, format, isBinary: exact !== undefined && textOf(exact) === undefined, showAs, type, typed };
+  const isBinary = exact !== undefined && textOf(exact) === undefined;
+  return { current, format, isBinary, isEdited: exact !== stored, showAs, type, typed };
 }
 
 /** What a draft of bytes would break or lose. The draft fits its format. */

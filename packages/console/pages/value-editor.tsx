@@ -3,6 +3,7 @@ import type { DataKinds, DataValue } from '../src/api/data.ts';
 import { useCardFocus } from './card-focus.ts';
 import { useChange } from './change.ts';
 import { ChangeButton, ChangeDialog } from './change-controls.tsx';
+import { useDraftGuard } from './draft-guard.ts';
 import { EntryFactList, type ExpiryChoice, ExpiryField, ttlOf } from './entry-fields.tsx';
 import { KeyField, type KeyFormat, nameOfKey } from './key-format.tsx';
 import { ElsewhereHint } from './key-space-bar.tsx';
@@ -18,6 +19,8 @@ interface EditorProps {
   /** `undefined` for a raw key. */
   readonly collection: string | undefined;
   readonly isEditable: boolean;
+  /** The kind of the collection's values, which decides the format of a draft. */
+  readonly values: DataKinds['values'];
   readonly onClose: () => void;
 }
 
@@ -40,8 +43,6 @@ export function ChosenKey({ name, ...editing }: EditorProps & { readonly name: s
 interface ValueEditorProps extends EditorProps {
   /** The format in which a new key is typed at first. */
   readonly keyFormat?: KeyFormat;
-  /** The kind of the collection's values, which a new one has at first. */
-  readonly values?: DataKinds['values'] | undefined;
   /** What the draft begins with; absent for a new key. */
   readonly pair?: ShownPair;
   /** The same key as it is now. */
@@ -60,20 +61,24 @@ export function ValueEditor({
 }: ValueEditorProps) {
   const draft = useDraft({ collection, pair, values });
   const [newKey, setNewKey] = useState({ typed: '', format: keyFormat });
-  const hasExpiry = pair?.expiresAtMs !== undefined;
-  const [expiry, setExpiry] = useState<ExpiryChoice>({ kind: hasExpiry ? 'kept' : 'never', seconds: '3600' });
+  const [chosenExpiry, setExpiry] = useState<ExpiryChoice>({ kind: 'kept', seconds: '3600' });
+  const guard = useDraftGuard(draft.isEdited || newKey.typed !== '');
+  const onDone = (): void => {
+    guard.release();
+    onClose();
+  };
   const [flaw, setFlaw] = useState('');
   const [proposal, setProposal] = useState<PutProposal | undefined>(undefined);
   const [doomed, setDoomed] = useState<DataValue | undefined>(undefined);
   const put = useChange({
     send: (body: object) => post('api/data/put', body),
     done: () => 'The key was written.',
-    onDone: onClose,
+    onDone,
   });
   const remove = useChange({
     send: (shown: DataValue) => post('api/data/delete', { key: pair?.key, ...conditionOf(collection, shown) }),
     done: () => 'The key was deleted.',
-    onDone: onClose,
+    onDone,
   });
   const busy = remove.isUnderWay ? remove : put;
   // A change reads the key again before it ends, and its own effect is not that of somebody else.
@@ -85,6 +90,10 @@ export function ValueEditor({
     error?.status === 409 && seen !== undefined && isOutdated(seen);
   const wasOvertaken = isRefused(put, proposal?.shown) || isRefused(remove, doomed);
   const isChanged = pair !== undefined && isOutdated(pair);
+  const exists = now.value !== null;
+  const expiry: ExpiryChoice =
+    !exists && chosenExpiry.kind === 'kept' ? { ...chosenExpiry, kind: 'never' } : chosenExpiry;
+  const endsExpiry = expiry.kind === 'never' && (exists ? now : pair)?.expiresAtMs !== undefined;
 
   const attempt = (action: () => void): void => {
     try {
@@ -101,7 +110,9 @@ export function ValueEditor({
     setDoomed(next.doomed);
   };
   const propose = (): void => {
-    const content = { ...draft.content(), ...(collection === undefined ? {} : ttlOf(expiry)) };
+    if (pair === undefined && newKey.typed === '') throw new Error('The key is empty.');
+    const value = draft.isEdited || now.value === null ? draft.content() : { value: now.value };
+    const content = { ...value, ...(collection === undefined ? {} : ttlOf(expiry)) };
     ask({ proposal: { key: pair ?? newKey, content, shown: now } });
   };
   const name = pair === undefined ? 'New key' : nameOfKey(pair);
@@ -110,7 +121,7 @@ export function ValueEditor({
     <section ref={card} tabIndex={-1} class="card editor" aria-label={pair === undefined ? name : `Value of ${name}`}>
       <header>
         <h2>{name}</h2>
-        <ChangeButton change={busy} onClick={onClose}>
+        <ChangeButton change={busy} onClick={() => guard.mayLeave() && onClose()}>
           Close
         </ChangeButton>
       </header>
@@ -120,15 +131,16 @@ export function ValueEditor({
         {now.version !== undefined && <EntryFactList facts={now} />}
         <ValueField draft={draft} isEditable={isEditable} attempt={attempt} />
         {isEditable && collection !== undefined && (
-          <ExpiryField choice={expiry} hasExpiry={hasExpiry} onChange={setExpiry} />
+          <ExpiryField choice={expiry} canKeep={exists} onChange={setExpiry} />
         )}
       </div>
       <Notice role="alert" tone="trouble" text={flaw} />
-      <Notice role="alert" text={isChanged ? newsOf(now, wasOvertaken) : ''} />
+      <Notice role="alert" text={isChanged ? newsOf(now, draft.isEdited, wasOvertaken) : ''} />
       {isChanged && <PresentValue value={now} />}
       {proposal !== undefined && !wasOvertaken && (
         <PutQuestion collection={collection} proposal={proposal} change={put} onClose={() => ask({})}>
-          {isChanged && now.value !== null && <p>This replaces the value that was written meanwhile.</p>}
+          {isChanged && exists && draft.isEdited && <p>This replaces the value that was written meanwhile.</p>}
+          {endsExpiry && <p>The key will no longer expire.</p>}
           {draft.notation === undefined && <ValueWarnings draft={draft} />}
         </PutQuestion>
       )}
@@ -137,7 +149,7 @@ export function ValueEditor({
           <button type="button" onClick={() => attempt(propose)}>
             Save …
           </button>
-          {now.value !== null && (
+          {exists && (
             <button type="button" class="danger" onClick={() => ask({ doomed: now })}>
               Delete …
             </button>
@@ -160,10 +172,13 @@ export function ValueEditor({
   );
 }
 
-function newsOf({ value }: DataValue, wasOvertaken: boolean): string {
+function newsOf({ value }: DataValue, isEdited: boolean, wasOvertaken: boolean): string {
+  const saving = isEdited
+    ? 'Your draft is kept above, and saving it replaces the present value below.'
+    : 'You have not edited the value, so saving keeps the present one below.';
   const news =
     value === null
       ? 'The key was deleted meanwhile. Your draft is kept, and saving it writes the key again.'
-      : 'The key was changed meanwhile. Your draft is kept above, and saving it replaces the present value below.';
+      : `The key was changed meanwhile. ${saving}`;
   return wasOvertaken ? `Nothing was changed. ${news}` : news;
 }

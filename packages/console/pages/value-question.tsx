@@ -96,11 +96,11 @@ export function PutQuestion({ change, children, collection, onClose, proposal }:
   );
 }
 
-/** Names the key that a change is about. */
+/** Names the key that a change is about. Quotes show the spaces at its ends. */
 export function KeyInSpace({ collection, name }: { readonly collection: string | undefined; readonly name: string }) {
   return (
     <p>
-      <strong>{name}</strong>
+      <strong class="spaced">{name === name.trim() ? name : `“${name}”`}</strong>
       {collection !== undefined && ` in the collection ${collection}`}
     </p>
   );

@@ -7,7 +7,7 @@ import { failureOf } from './http/failure.ts';
 import { LiveFeed } from './http/live-feed.ts';
 import { streamLive } from './http/live-stream.ts';
 import { servePageFiles } from './http/page-files.ts';
-import { addPlaygroundRoute, type PlaygroundAccess } from './http/playground-route.ts';
+import { addPlaygroundRoute, type PlaygroundAccess, playgroundPath } from './http/playground-route.ts';
 import { addRegionRoute } from './http/region-route.ts';
 import { demandsOf, regionTopics } from './http/request-demand.ts';
 import { guardHeader, refusalOf } from './http/request-guard.ts';
@@ -21,6 +21,8 @@ import { createTopics, type FindTopic } from './topics.ts';
 export interface ConsoleOptions {
   /** The cluster; `undefined` while the node is joining it. */
   readonly cluster: () => ConsoleCluster | undefined;
+  /** For whom a node that is joining waits, in words that follow "waits for". */
+  readonly waitsFor?: (() => string | undefined) | undefined;
   /** Names of this machine by which its pages may be asked for, beside its addresses. */
   readonly hostNames: readonly string[];
   /** The origins under which a reverse proxy serves the pages, such as `https://ops.example.com`. */
@@ -87,10 +89,9 @@ class NodeConsole implements Console {
       api.addHook('onRequest', async (request, reply) => {
         const refusal = refusalOf(originOf(request), this.#options.hostNames, this.#options.origins);
         if (refusal !== undefined) return reply.code(403).send({ error: refusal });
-        if (this.#open() === undefined) {
-          const error = this.#isClosed ? 'the node is stopping' : 'the node has not joined its cluster yet';
-          return reply.code(503).send({ error });
-        }
+        // The nodes that a starting node waits for can be started from its own page.
+        const needsCluster = request.routeOptions.url !== playgroundPath;
+        if (needsCluster && this.#open() === undefined) return reply.code(503).send({ error: this.#absence() });
         this.#restLater();
         return undefined;
       });
@@ -124,6 +125,13 @@ class NodeConsole implements Console {
     this.#opened = undefined;
     this.#rest?.cancel();
     await opened?.access.close();
+  }
+
+  /** Why there is no cluster to show. */
+  #absence(): string {
+    if (this.#isClosed) return 'the node is stopping';
+    const awaited = this.#options.waitsFor?.();
+    return `the node has not joined its cluster yet${awaited === undefined ? '' : `, and waits for ${awaited}`}`;
   }
 
   #open(): Opened | undefined {

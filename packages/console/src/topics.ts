@@ -35,6 +35,7 @@ export function createTopics(access: ClusterAccess, { nowMs, letOthers, playgrou
   const glance = new GlanceReader({ access, regions, stores, traffic });
   const topics = new Map<string, Topic>([
     ['glance', { intervalMs: () => stores.intervalMs, read: () => glance.glance() }],
+    ['reach', { intervalMs: () => stores.intervalMs, read: () => glance.reach() }],
     ['traffic', { intervalMs: () => Math.max(5_000, stores.intervalMs), read: () => glance.traffic() }],
     ['regions', matrixTopic(regions, stores, letOthers)],
     ['heat', heatTopic(access, regions, nowMs)],

@@ -169,6 +169,12 @@ describe.skipIf(hasNoBrowser)('what the console says about a playground of three
       const silence = page.getByText(/^silent for/).first();
       const before = await silence.textContent();
       await until(async () => (await silence.textContent()) !== before);
+      for (const name of ['Regions', 'Coordination']) {
+        await page.getByRole('link', { name, exact: true }).click();
+        await page.getByRole('heading', { name, level: 1 }).waitFor();
+        await page.getByText('may be the one that is cut off. A store that this page misses may be healthy.').waitFor();
+      }
+      await page.getByRole('link', { name: 'At a glance' }).click();
 
       const playground = await fixture.openAt(urlOf(1), 'playground');
       const { id } = (await read<Glance>(1, 'glance')).stores.find(({ address }) => address === addressOf(3)) ?? {};
@@ -197,6 +203,30 @@ describe.skipIf(hasNoBrowser)('what the console says about a playground of three
       const said = await flotilla('status');
       expect(said).toMatch(/no majority from here.*may be cut off.*another node first/s);
       expect(said).not.toMatch(/flotilla recover|store remove/);
+    },
+    limitMs,
+  );
+
+  test(
+    'the last node names the missing ones after its restart, and its page starts them',
+    async () => {
+      for (const { name, state } of (await read<Playground>(1, 'playground')).nodes.slice(1)) {
+        if (state !== 'killed') await order(1, 'kill', Number(name.at(-1)));
+      }
+      const page = await fixture.openAt(urlOf(1), 'playground');
+      const cardOf = (number: number) => page.getByRole('region', { name: new RegExp(`node-${number}$`) });
+      await cardOf(1).getByRole('button', { name: 'Restart' }).click();
+      const waiting = page.getByText('waits for a majority of its cluster').filter({ hasText: addressOf(2) });
+      await waiting
+        .filter({ hasText: addressOf(3) })
+        .first()
+        .waitFor();
+      await page.reload();
+      await cardOf(2).getByRole('button', { name: 'Start', exact: true }).click();
+      await page
+        .getByText(/^Store \d+ .*(silent|not answer)/)
+        .first()
+        .waitFor();
     },
     limitMs,
   );

@@ -123,3 +123,10 @@ export interface ConfigHistory {
   /** Whether more versions are kept than are listed. */
   readonly hasOlder: boolean;
 }
+
+/** The answer of `/api/config/deleted?search=…`: the keys that have a history, but no value. */
+export interface DeletedConfig {
+  /** The first 200 of those that contain the text. */
+  readonly keys: readonly string[];
+  readonly matchCount: number;
+}

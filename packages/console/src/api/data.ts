@@ -1,10 +1,25 @@
 // What the page "Data" shows and sends, as JSON. Keys and values are base64, so that any bytes can be. With `in`, the name of a
 // collection, a request is about that collection; without it, about raw keys.
 
-/** `other` is any value: as JSON in a JSON document, and as Node prints it in a structured one. */
-export type FieldType = 'string' | 'number' | 'bigint' | 'boolean' | 'date' | 'null' | 'other';
+/** The types that a field of any document can have. `other` is any value: as JSON, or as Node prints it in a structured document. */
+export const jsonTypes = ['string', 'number', 'boolean', 'null', 'other'] as const;
 
-/** A field as it is shown and typed. A string has no quotes, and a date is in ISO 8601. */
+/** The types that only a structured document has: `bigint`, `Date`, and the classes of Temporal. */
+export const structuredTypes = [
+  'bigint',
+  'date',
+  'Instant',
+  'ZonedDateTime',
+  'PlainDate',
+  'PlainDateTime',
+  'PlainTime',
+  'Duration',
+] as const;
+
+/** The type of a field. */
+export type FieldType = (typeof jsonTypes | typeof structuredTypes)[number];
+
+/** A field as it is shown and typed. A string needs no quotes, and a time is in ISO 8601. The text that a list shows is taken too. */
 export interface FieldText {
   readonly type: FieldType;
   readonly text: string;
@@ -13,6 +28,8 @@ export interface FieldText {
 /** A field of a document, which is a value that is an object. */
 export interface FieldView extends FieldText {
   readonly name: string;
+  /** Marks, in a list, an object or a collection other than an array. All of these sort alike. */
+  readonly isUnordered?: true;
 }
 
 /** What a key of a collection has beside its value. Raw keys have none of these. */
@@ -172,9 +189,9 @@ export interface FieldChange {
   readonly field: FieldText | null;
 }
 
-/** The answer of `POST /api/data/field`: the entry as a list shows it; `null` if it is gone by now. */
+/** The answer of `POST /api/data/field`: the entry as a list shows it; `null` if it is gone by now, and absent if it could not be read. */
 export interface FieldChanged {
-  readonly pair: PairView | null;
+  readonly pair?: PairView | null | undefined;
 }
 
 /** The answer of `/api/data/region?key=…`; `null` while the scheduler knows no region for the key. */

@@ -130,3 +130,9 @@ export interface Traffic {
   readonly readP50Ms: readonly (number | null)[];
   readonly readP99Ms: readonly (number | null)[];
 }
+
+/** The topic `reach`: whether this node reaches the scheduler, without which it cannot tell how the cluster is. */
+export interface Reach {
+  /** What does not answer, and what to do; absent while the scheduler answers. */
+  readonly doubt?: { readonly what: string; readonly todo: string } | undefined;
+}

@@ -59,6 +59,12 @@ export interface JobDetail {
   readonly isEditable: boolean;
 }
 
+/** The answer of `POST /api/queues/remove`. */
+export interface JobRemoved {
+  /** Says that a worker runs a job of this id. What was removed is the job that was to replace it. */
+  readonly isStillRunning?: true;
+}
+
 /** A schedule of a queue. */
 export interface ScheduleView {
   readonly name: string;

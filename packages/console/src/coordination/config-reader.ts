@@ -8,7 +8,13 @@ import {
   type KeyValue,
   linesBetween,
 } from '@flotilla/coordination';
-import type { ConfigEntries, ConfigEntryView, ConfigHistory, ConfigVersionView } from '../api/coordination.ts';
+import type {
+  ConfigEntries,
+  ConfigEntryView,
+  ConfigHistory,
+  ConfigVersionView,
+  DeletedConfig,
+} from '../api/coordination.ts';
 
 /** Where the console finds configuration: under the default prefix. */
 export const configLayout = new ConfigLayout(defaultConfigCenterConfig.keyPrefix);
@@ -16,6 +22,7 @@ export const configLayout = new ConfigLayout(defaultConfigCenterConfig.keyPrefix
 const records = new ConfigRecords();
 
 const pageSize = 50;
+const mostDeletedKeys = 200;
 const shownCharacters = 200;
 const mostVersions = defaultConfigCenterConfig.maxVersionHistory;
 
@@ -44,6 +51,16 @@ export async function searchConfig(
   );
   const entries = found.flatMap((range) => range.kvs.map((kv) => entryView(decoded(kv))));
   return { entries, page, pageCount, matchCount: matches.length, count: kvs.length };
+}
+
+/** The keys that contain `search`, in any letter case, and whose values were deleted. */
+export async function searchDeletedConfig(backend: CoordinationBackend, search: string): Promise<DeletedConfig> {
+  const { kvs, revision } = await backend.range({ ...configLayout.valueRange(''), keysOnly: true });
+  const versions = await backend.range({ ...configLayout.historyRange(), keysOnly: true, revision });
+  const present = new Set(kvs.map(({ key }) => configLayout.keyOfValue(key)));
+  const deleted = new Set(versions.kvs.map(({ key }) => configLayout.keyOfVersion(key))).difference(present);
+  const matches = [...deleted].filter((key) => key.toLowerCase().includes(search.toLowerCase()));
+  return { keys: matches.slice(0, mostDeletedKeys), matchCount: matches.length };
 }
 
 /** A key's present value, also where that cannot be decrypted. */

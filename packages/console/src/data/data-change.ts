@@ -11,7 +11,7 @@ import {
   valueOfText,
 } from '@flotilla/transaction';
 import * as z from 'zod';
-import type { EntryCheck } from '../api/data.ts';
+import { type EntryCheck, jsonTypes, structuredTypes } from '../api/data.ts';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { fieldsOf, withField } from './document-fields.ts';
 
@@ -34,7 +34,7 @@ export const entryPut = entryDelete
   })
   .refine((put) => (put.value === undefined) !== (put.structured === undefined), 'needs either value or structured');
 const fieldText = z.object({
-  type: z.enum(['string', 'number', 'bigint', 'boolean', 'date', 'null', 'other']),
+  type: z.enum([...jsonTypes, ...structuredTypes]),
   text: z.string(),
 });
 /** The schema of a request that changes one field. */

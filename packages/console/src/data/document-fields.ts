@@ -1,5 +1,5 @@
 // A document is a value that is an object, as JSON or structured. Its fields are shown and typed as a type and a text.
-// Invariants: writing a field as it was shown gives the same field, and writing one field changes no other.
+// Invariants: writing a field as its editor or its cell shows it gives the same field, and writing one field changes no other.
 
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
@@ -10,11 +10,14 @@ import {
   decodedContent,
   encodeStructured,
   isStructured,
+  keptTemporalNameOf,
   needsQuotes,
+  temporalOfOperand,
+  temporalOperandOf,
   textOfValue,
   valueOfText,
 } from '@flotilla/transaction';
-import type { FieldText, FieldView } from '../api/data.ts';
+import { type FieldText, type FieldType, type FieldView, structuredTypes } from '../api/data.ts';
 import { visibleText } from '../visible-text.ts';
 import { jsonOfMembers, membersOf } from './json-members.ts';
 
@@ -29,32 +32,46 @@ const listedCharacters = 200;
 /** What a browser's text field would change or hide. A string with any of it is shown in quotes, with escapes. */
 const unprintable = /[^\P{Cc}\t\n]|\p{Cs}|\p{Bidi_Control}/u;
 /** The values of Temporal that a condition and an index also take as their bare text. */
-const temporalTime = /^Temporal\.(?:Instant|PlainDate|ZonedDateTime)\.from\('([^']+)'\)$/;
+const bareTimes: readonly FieldType[] = ['Instant', 'PlainDate', 'ZonedDateTime'];
+
+/** A field with its value. */
+interface Field extends FieldView {
+  readonly value: unknown;
+}
 
 /** The fields of a document in their order; `undefined` for any other content. */
 export function fieldsOf(content: Uint8Array): FieldView[] | undefined {
+  return readFields(content)?.map(({ name, type, text }) => ({ name, type, text }));
+}
+
+/** The first fields with the beginnings of their texts, which are written as a condition takes them. */
+export function listedFieldsOf(content: Uint8Array): FieldView[] | undefined {
+  return readFields(content)
+    ?.slice(0, listedFields)
+    .map((field) => {
+      const { name, type, value } = field;
+      const isUnordered = isPlainObject(value) || types.isMap(value) || types.isSet(value);
+      return { name, type, text: cellTextOf(field), ...(isUnordered && { isUnordered }) };
+    });
+}
+
+function readFields(content: Uint8Array): Field[] | undefined {
   const document = decodedContent(content);
   if (!isPlainObject(document)) return undefined;
   if (isStructured(content)) {
-    return Object.entries(document).map(([name, field]) => viewOf(name, field, () => textOfValue(field)));
+    return Object.entries(document).map(([name, value]) => ({ name, value, ...structuredTextOf(value) }));
   }
   if (!isUtf8(content)) return undefined;
-  return [...membersOf(Buffer.from(content).toString())].map(([name, json]) =>
-    viewOf(name, document[name], () => json),
-  );
+  return [...membersOf(Buffer.from(content).toString())].map(([name, json]) => {
+    const value = document[name];
+    return { name, value, ...jsonTextOf(value, () => json) };
+  });
 }
 
-/** The first fields with the beginnings of their texts. A string has quotes where a condition needs them, and a time has no class. */
-export function listedFieldsOf(content: Uint8Array): FieldView[] | undefined {
-  return fieldsOf(content)
-    ?.slice(0, listedFields)
-    .map(({ name, text, type }) => {
-      if (text.length > listedCharacters) {
-        return { name, type, text: `${text.slice(0, listedCharacters).replace(/\p{Cs}$/u, '')}…` };
-      }
-      if (type === 'other') return { name, type, text: text.replace(temporalTime, '$1') };
-      return { name, type, text: type === 'string' && needsQuotes(text) ? JSON.stringify(text) : text };
-    });
+function cellTextOf({ text, type, value }: Field): string {
+  if (text.length > listedCharacters) return `${text.slice(0, listedCharacters).replace(/\p{Cs}$/u, '')}…`;
+  if (type === 'string') return needsQuotes(value as string) ? JSON.stringify(value) : text;
+  return keptTemporalNameOf(value) === undefined || bareTimes.includes(type) ? text : textOfValue(value);
 }
 
 /** A document with one field set, or removed for `null`. @throws {Error} with code `invalidArgument` for a text that does not fit its type. */
@@ -71,28 +88,52 @@ export function withField(content: Uint8Array, name: string, field: FieldText | 
   return contentOfText(jsonOfMembers(members), 'json');
 }
 
-function viewOf(name: string, field: unknown, notation: () => string): FieldView {
-  if (typeof field === 'string' && !unprintable.test(field)) return { name, type: 'string', text: field };
-  if (types.isDate(field) && !Number.isNaN(field.getTime())) return { name, type: 'date', text: field.toISOString() };
-  if (typeof field === 'boolean') return { name, type: 'boolean', text: String(field) };
-  if (typeof field === 'bigint') return { name, type: 'bigint', text: notation() };
-  if (field === null) return { name, type: 'null', text: 'null' };
-  return { name, type: Number.isFinite(field) ? 'number' : 'other', text: visibleText(notation()) };
+function structuredTextOf(value: unknown): FieldText {
+  if (types.isDate(value) && !Number.isNaN(value.getTime())) return { type: 'date', text: value.toISOString() };
+  if (typeof value === 'bigint') return { type: 'bigint', text: textOfValue(value) };
+  const type = keptTemporalNameOf(value);
+  if (type === undefined) return jsonTextOf(value, () => textOfValue(value));
+  const operand = temporalOperandOf(value as object);
+  return { type, text: typeof operand === 'string' ? operand : textOfValue(operand) };
+}
+
+function jsonTextOf(value: unknown, notation: () => string): FieldText {
+  if (typeof value === 'string' && !unprintable.test(value)) {
+    return { type: 'string', text: stringOf(value) === value ? value : JSON.stringify(value) };
+  }
+  if (typeof value === 'boolean') return { type: 'boolean', text: String(value) };
+  if (value === null) return { type: 'null', text: 'null' };
+  const isNumber = Number.isFinite(value) || typeof value === 'bigint';
+  return { type: isNumber ? 'number' : 'other', text: visibleText(notation()) };
 }
 
 function structuredFieldOf({ text, type }: FieldText): unknown {
-  if (type === 'date') return dateOf(text.trim());
-  if (type === 'bigint') return bigintOf(text.trim());
-  if (type === 'other') return valueOfText(text);
-  const json = jsonFieldOf({ text, type });
-  // Unlike JSON.parse, valueOfText refuses digits that a number cannot keep.
-  return type === 'number' ? valueOfText(json) : JSON.parse(json);
+  switch (type) {
+    case 'string':
+    case 'boolean':
+    case 'null':
+      return JSON.parse(jsonFieldOf({ text, type }));
+    case 'number':
+      // Unlike JSON.parse, valueOfText refuses digits that a number cannot keep.
+      return valueOfText(jsonFieldOf({ text, type }));
+    case 'other':
+      return valueOfText(text);
+    case 'bigint':
+      return bigintOf(text.trim());
+    case 'date':
+      return dateOf(text.trim());
+    default: {
+      const operand = new RegExp(`^Temporal\\.${type}\\.from\\((.*)\\)$`, 's').exec(text.trim())?.[1];
+      const isNotation = operand !== undefined || text.trim().startsWith('{');
+      return temporalOfOperand(type, isNotation ? valueOfText(operand ?? text) : text.trim());
+    }
+  }
 }
 
 function jsonFieldOf({ text, type }: FieldText): string {
-  if (type === 'string') return JSON.stringify(text);
+  if (type === 'string') return JSON.stringify(stringOf(text));
   if (type === 'null') return 'null';
-  if (type === 'date' || type === 'bigint') {
+  if (structuredTypes.some((each) => each === type)) {
     throw new FieldTextError(`this value is JSON, which has no ${type}s; write a string or a number`);
   }
   let field: unknown;
@@ -104,6 +145,17 @@ function jsonFieldOf({ text, type }: FieldText): string {
   if (type === 'number' && !Number.isFinite(field)) throw new FieldTextError('expected a number such as 7 or -1.5');
   if (type === 'boolean' && typeof field !== 'boolean') throw new FieldTextError('expected true or false');
   return text.trim();
+}
+
+/** The string whose cell shows exactly this text in quotes, or else the text itself. */
+function stringOf(text: string): string {
+  if (!text.startsWith('"')) return text;
+  try {
+    const quoted: string = JSON.parse(text);
+    return JSON.stringify(quoted) === text && needsQuotes(quoted) ? quoted : text;
+  } catch {
+    return text;
+  }
 }
 
 function dateOf(text: string): Date {

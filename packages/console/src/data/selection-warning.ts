@@ -1,6 +1,8 @@
 // Why a selection may not list what was meant. Only entries that the selection lists without its conditions are looked at, or those of
 // its index, so that the sender may read all of them.
 import {
+  boundOfTexts,
+  kindOf,
   misfitOfWhere,
   missingFieldOf,
   sampleOf,
@@ -38,7 +40,7 @@ export async function warningOf(
   return `None of the first and last entries has the field ${textOfValue(missing.path)}.${question}`;
 }
 
-/** Shows what the index holds in the fields in which a lookup has found nothing. */
+/** Shows what the index holds in the fields for which a lookup has a value of another type. */
 async function lookupWarningOf(
   collection: ByteCollection,
   index: string,
@@ -47,11 +49,12 @@ async function lookupWarningOf(
   const [indexes, sample] = await Promise.all([collection.indexes(), sampleOf(collection.by(index))]);
   const info = indexes.find(({ name }) => name === index);
   if (info === undefined) return undefined;
-  const examples = fields.flatMap((_, at) =>
-    storedFieldsOf(info, at, sample)
-      .slice(0, 1)
-      .map((field) => `${textOfValue(field).slice(0, exampleCharacters)} in ${info.on[at]}`),
-  );
+  const typed = await boundOfTexts(fields, info, sample, { keepsSpelling: true });
+  const examples = typed.flatMap((part, at) => {
+    const stored = storedFieldsOf(info, at, sample);
+    if (part === null || stored.length === 0 || stored.some((field) => kindOf(field) === kindOf(part))) return [];
+    return [`${textOfValue(stored[0]).slice(0, exampleCharacters)} in ${info.on[at]}`];
+  });
   if (examples.length === 0) return undefined;
   return `The index has no such entry. Its entries have values such as ${examples.join(' and ')}, and a value of another kind never matches.`;
 }

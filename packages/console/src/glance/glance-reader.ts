@@ -10,7 +10,15 @@ import {
   versionBlockersText,
   versionStatusOf,
 } from '@flotilla/scheduler-client';
-import type { ArchiveGlance, Glance, StoreGlance, ToleranceGlance, Traffic, VersionGlance } from '../api/glance.ts';
+import type {
+  ArchiveGlance,
+  Glance,
+  Reach,
+  StoreGlance,
+  ToleranceGlance,
+  Traffic,
+  VersionGlance,
+} from '../api/glance.ts';
 import type { ClusterAccess, ConsoleCluster } from '../cluster/cluster-access.ts';
 import type { RegionSnapshot, RegionWatch } from '../cluster/region-watch.ts';
 import type { StoreSnapshot, StoreWatch, WatchedStore } from '../cluster/store-watch.ts';
@@ -42,7 +50,7 @@ export class GlanceReader {
 
   /** The cluster as it is now. Parts that cannot be reached are findings, not errors. */
   async glance(): Promise<Glance> {
-    const { cluster, closing } = this.#sources.access;
+    const { cluster } = this.#sources.access;
     const [{ atMs, hasSchedulerAnswered, stores: watched, verdict }, snapshot] = await Promise.all([
       this.#storesWithVerdict(),
       this.#sources.regions.read('sums').catch(() => this.#lastRegions),
@@ -55,9 +63,7 @@ export class GlanceReader {
     // No finding names a key, since this page is also for those who may not read it.
     const health = judgeHealth({
       isSeenByNode: true,
-      silentScheduler: hasSchedulerAnswered
-        ? undefined
-        : { address: cluster.schedulerAddress, lostMajority: await cluster.findLostMajority?.(closing) },
+      silentScheduler: hasSchedulerAnswered ? undefined : await this.#silentScheduler(),
       stores: watched.flatMap(storeCondition),
       tally: regions && this.#sums.tally(regions, lost, wantedReplicas),
       tolerance,
@@ -82,6 +88,22 @@ export class GlanceReader {
     };
   }
 
+  /** The one finding of `glance` that casts doubt on every page. */
+  async reach(): Promise<Reach> {
+    const { stores: watch } = this.#sources;
+    const { atMs, hasSchedulerAnswered, stores } = await watch.read(watch.intervalMs);
+    if (hasSchedulerAnswered) return {};
+    const { findings } = judgeHealth({
+      isSeenByNode: true,
+      silentScheduler: await this.#silentScheduler(),
+      stores: stores.flatMap(storeCondition),
+      wantedReplicas: 0,
+      nowMs: atMs,
+    });
+    const found = findings.find(({ kind }) => kind === 'schedulerSilent');
+    return { doubt: found && { what: found.what, todo: found.todo } };
+  }
+
   /** The traffic of the last hour. Sends no requests while `glance` keeps the samples fresh. */
   async traffic(): Promise<Traffic> {
     const { stores: watch, traffic } = this.#sources;
@@ -90,6 +112,11 @@ export class GlanceReader {
       atMs,
       stores.filter(({ isSilent }) => isSilent).map((store) => unknownTimeOf(store, atMs)),
     );
+  }
+
+  async #silentScheduler() {
+    const { closing, cluster } = this.#sources.access;
+    return { address: cluster.schedulerAddress, lostMajority: await cluster.findLostMajority?.(closing) };
   }
 
   /** A verdict asks the stores itself, a moment apart. One that finds other stores silent is not shown, so that the page has one state. */

@@ -4,7 +4,13 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import type { ConfigDetail, ConfigEntries, ConfigHistory, ConfigWritten } from '../api/coordination.ts';
 import { changesConfig } from '../coordination/config-permission.ts';
-import { entryView, readConfigHistory, readConfigValue, searchConfig } from '../coordination/config-reader.ts';
+import {
+  entryView,
+  readConfigHistory,
+  readConfigValue,
+  searchConfig,
+  searchDeletedConfig,
+} from '../coordination/config-reader.ts';
 import type { DataRouteOptions } from './data-routes.ts';
 
 const author = 'console';
@@ -41,6 +47,9 @@ export function addConfigReads(
       ...found,
       isEditable: [search, ...found.entries.map(({ key }) => key)].some((key) => mayChange(request, key)),
     };
+  });
+  api.get('/api/config/deleted', ({ query }) => {
+    return searchDeletedConfig(access().coordinator.backend, entriesQuery.parse(query).search);
   });
   api.get('/api/config/value', async (request): Promise<ConfigDetail> => {
     const { key } = ofKey.parse(request.query);

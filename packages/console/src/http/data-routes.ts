@@ -147,7 +147,8 @@ export function addDataChanges(changes: FastifyInstance, access: () => ClusterAc
     const change = fieldChange.parse(body);
     const collection = writable(change.in);
     await changeField(collection, change);
-    return { pair: await readListedEntry(collection, change.key) };
+    // The field is written, so a failure of this read must not look like a failure of the change.
+    return { pair: await readListedEntry(collection, change.key).catch(() => undefined) };
   });
   changes.post('/api/data/delete', { bodyLimit: maxBodyBytes }, async ({ body }) => {
     const { in: name } = space.parse(body);

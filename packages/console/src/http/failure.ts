@@ -20,6 +20,22 @@ const statusOfCode: Readonly<Record<string, number>> = {
   timeout: 504,
 };
 
+/** The codes by which the clients say that a write could not be made in time, and has certainly taken no effect. */
+const codesOfNoEffect: ReadonlySet<unknown> = new Set([
+  'lockTimeout',
+  'deadlock',
+  'unavailable',
+  'deadlineExceeded',
+  'regionError',
+  'timeout',
+  'connection',
+]);
+
+/** Whether the error of a single write says that it has taken no effect, although the request was in order. */
+export function hadNoEffect(error: unknown): boolean {
+  return Error.isError(error) && 'code' in error && codesOfNoEffect.has(error.code);
+}
+
 /** Converts an error into a status and a message that the sender can act on. */
 export function failureOf(error: unknown): RequestFailure {
   if (error instanceof ZodError) {

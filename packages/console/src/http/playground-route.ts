@@ -5,6 +5,9 @@ import { type Playground, type PlaygroundOrder, playgroundActions, type Workload
 const playgroundOrder = z.object({ node: z.string().max(100), action: z.enum(playgroundActions) });
 const workloadOrder = z.object({ isRunning: z.boolean() });
 
+/** The path at which the nodes of a playground are listed and get their orders. */
+export const playgroundPath = '/api/playground';
+
 /** The playground that the node runs in. */
 export interface PlaygroundAccess {
   readonly state: Playground;
@@ -16,7 +19,8 @@ export interface PlaygroundAccess {
 
 /** Adds the routes that kill and restart the nodes of a playground, and that start and stop its writes. */
 export function addPlaygroundRoute(api: FastifyInstance, playground: PlaygroundAccess): void {
-  api.post('/api/playground', async ({ body }, reply) => {
+  api.get(playgroundPath, async () => playground.state);
+  api.post(playgroundPath, async ({ body }, reply) => {
     const refusal = await playground.order(playgroundOrder.parse(body));
     return refusal === '' ? {} : reply.code(409).send({ error: refusal });
   });

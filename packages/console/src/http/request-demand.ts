@@ -20,6 +20,7 @@ const seesAll = (area: KeyArea): Demand => ({ type: 'keys', area, access: 'read'
 export const regionTopics = /^(regions|heat|decisions|region:\d+)$/;
 /** The routes whose answers hold only what the sender may read. */
 const narrowedPaths: readonly string[] = [
+  '/api/reach',
   '/api/data/spaces',
   '/api/data/sizes',
   '/api/data/elsewhere',

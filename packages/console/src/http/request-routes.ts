@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import * as z from 'zod';
-import type { JobDetail } from '../api/queues.ts';
+import type { JobDetail, JobRemoved } from '../api/queues.ts';
 import type { SettingPreview } from '../api/regions.ts';
 import type { Transactions } from '../api/transactions.ts';
 import { sentenceWithoutCollections } from '../cluster/key-label.ts';
@@ -10,6 +10,7 @@ import { readJob, readJobs, readSchedules } from '../queue/job-reader.ts';
 import { usesQueue } from '../queue/queue-permission.ts';
 import { addConfigChanges, addConfigReads } from './config-routes.ts';
 import { addDataChanges, addDataReads, type DataRouteOptions } from './data-routes.ts';
+import { failureOf, hadNoEffect } from './failure.ts';
 
 /** The dependencies of the routes. */
 export interface RequestRouteOptions extends DataRouteOptions {
@@ -58,18 +59,32 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
       const remedy = options.isOfDirectory ? 'start it without --read-only' : 'start the node with --console on';
       return reply.code(403).send({ error: `this console is read-only; ${remedy} to allow changes` });
     });
-    addConfigChanges(changes, access);
-    changes.post('/api/queues/retry', async ({ body }, reply) => {
-      const { id, queue } = ofJob.parse(body);
-      if (await access().queue(queue).retry(id)) return {};
-      return reply.code(409).send({ error: 'the queue has no failed job with this id' });
-    });
-    changes.post('/api/queues/remove', async ({ body }, reply) => {
-      const { id, queue } = ofJob.parse(body);
-      if (await access().queue(queue).remove(id)) return {};
-      return reply.code(409).send({ error: 'the queue has no waiting, delayed or failed job with this id' });
-    });
     changes.post('/api/transactions/abort', ({ body }) => access().lockDiagnostics.abort(ofTransaction.parse(body).id));
-    addDataChanges(changes, access);
+    changes.register(async (writes) => addWrites(writes, access));
+  });
+}
+
+/** Adds the changes that are one write each, so that their error tells whether anything has changed. */
+function addWrites(writes: FastifyInstance, access: RequestRouteOptions['access']): void {
+  writes.setErrorHandler(async (error, _request, reply) => {
+    const { statusCode, message } = failureOf(error);
+    return reply.code(statusCode).send({ error: message, ...(hadNoEffect(error) && { isUnchanged: true }) });
+  });
+  addConfigChanges(writes, access);
+  addDataChanges(writes, access);
+  writes.post('/api/queues/retry', async ({ body }, reply) => {
+    const { id, queue } = ofJob.parse(body);
+    if (await access().queue(queue).retry(id)) return {};
+    return reply.code(409).send({ error: 'the queue has no failed job with this id' });
+  });
+  writes.post('/api/queues/remove', async ({ body }, reply): Promise<JobRemoved> => {
+    const { id, queue: name } = ofJob.parse(body);
+    const queue = access().queue(name);
+    if (!(await queue.remove(id))) {
+      return reply.code(409).send({ error: 'the queue has no waiting, delayed or failed job with this id' });
+    }
+    // The removal is made, so a failure of this read must not look like a failure of the change.
+    const left = await queue.get(id).catch(() => undefined);
+    return left?.state === 'active' ? { isStillRunning: true } : {};
   });
 }

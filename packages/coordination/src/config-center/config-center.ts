@@ -377,7 +377,7 @@ function sizeComplaint(writes: readonly ConfigWrite[], cause: unknown): Validati
   const [largest] = sizes.sort((a, b) => b.bytes - a.bytes);
   const what = sizes.length === 1 ? 'the value has' : `with the other values written together it has`;
   return new ValidationError(
-    `${shown(largest?.key ?? '')} is too large: ${what} ${total} bytes; the limit is ${safeValueBytes}`,
+    `${shown(largest?.key ?? '')} is too large: ${what} ${total} bytes, and only up to ${safeValueBytes} are sure to fit into a write`,
     { cause },
   );
 }

@@ -46,6 +46,17 @@ export class ConfigLayout {
     return sequence === undefined ? range : { key: range.key, end: this.versionKey(key, sequence) };
   }
 
+  /** The versions of all keys. */
+  historyRange(): KeyRange {
+    return prefixRange(encoder.encode(this.#history));
+  }
+
+  /** The key that a version belongs to. */
+  keyOfVersion(versionKey: Uint8Array): string {
+    const escaped = decoder.decode(versionKey).slice(this.#history.length, -digits - 1);
+    return escaped.replaceAll('%40', '@').replaceAll('%25', '%');
+  }
+
   sequenceOf(versionKey: Uint8Array): number {
     return Number(decoder.decode(versionKey).slice(-digits));
   }

@@ -61,7 +61,9 @@ function valueTests(centerOf: CenterOf, fixture: () => ConfigCenterFixture): voi
 
   test('a value that is too large is refused with its size and the limit', async () => {
     const refused = centerOf().set('large', 'x'.repeat(1_600_000));
-    await expect(refused).rejects.toThrow(/"large" is too large: the value has 1600000 bytes; the limit is 524288/);
+    await expect(refused).rejects.toThrow(
+      /"large" is too large: the value has 1600000 bytes, and only up to 524288 are sure/,
+    );
     await expect(refused).rejects.toBeInstanceOf(ValidationError);
   });
 
