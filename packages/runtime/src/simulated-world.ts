@@ -2,6 +2,7 @@ import { assert } from './assert.ts';
 import { EventQueue } from './event-queue.ts';
 import type { Logger } from './logger.ts';
 import type { Random } from './random.ts';
+import { realNextTick, realTimers } from './real-timers.ts';
 import type { Runtime } from './runtime.ts';
 import { createSeededRandom } from './seeded-random.ts';
 import { silentLogger } from './silent-logger.ts';
@@ -128,13 +129,13 @@ export class SimulatedWorld {
  */
 function settleByTick(): Promise<void> {
   return new Promise((resolve) => {
-    process.nextTick(resolve);
+    realNextTick(resolve);
   });
 }
 
 /** Like `settleByTick`, but works from any caller, and lets the process handle its timers and signals. */
 function settleByImmediate(): Promise<void> {
   return new Promise((resolve) => {
-    setImmediate(resolve);
+    realTimers.setImmediate(resolve);
   });
 }

@@ -4,6 +4,12 @@ export { checkEpochs, type EpochObservation } from './checkers/check-epochs.ts';
 export { checkFencing, type FencingEvent } from './checkers/check-fencing.ts';
 export { checkFinalValues } from './checkers/check-final-values.ts';
 export { checkLeaders, type LeaderObservation } from './checkers/check-leaders.ts';
+export {
+  checkLinearizable,
+  type LinearizableCheckOptions,
+  type Model,
+  type ModelCall,
+} from './checkers/check-linearizable.ts';
 export { checkListAppend } from './checkers/check-list-append.ts';
 export { checkMembership, type MembershipObservation } from './checkers/check-membership.ts';
 export { checkRegionTiling, type RegionRange } from './checkers/check-region-tiling.ts';
@@ -16,6 +22,7 @@ export { type ClusterActivity, findUnrest, type StoreActivity } from './checkers
 export { RaftMessageChecker } from './checkers/raft-message-checker.ts';
 export { describeVerdict, isPassed, type Verdict, type Violation } from './checkers/verdict.ts';
 export { checkConsistency } from './cluster/check-consistency.ts';
+export { ClientProcess } from './cluster/client-process.ts';
 export { ClusterObserver } from './cluster/cluster-observer.ts';
 export {
   callCommand,
@@ -57,7 +64,10 @@ export { formatHistory, parseHistory } from './history/history-ndjson.ts';
 export { HistoryRecorder, type OpenOperation } from './history/history-recorder.ts';
 export { describeOperation, type Json, type Operation, type OperationOutcome } from './history/operation.ts';
 export { pairEvents } from './history/pair-events.ts';
+export { type ClientNemesis, clientFaults } from './nemesis/client-faults.ts';
+export { clusterFaults } from './nemesis/cluster-faults.ts';
 export { crashAll, crashStores, startAll } from './nemesis/crash-chaos.ts';
+export { calmStores, crashAndStart, crashFor, cutNode, startNode } from './nemesis/crashes.ts';
 export {
   canLose,
   type DiskDamage,
@@ -76,7 +86,17 @@ export {
   orderJointChange,
   orderTransfer,
 } from './nemesis/membership-chaos.ts';
+export {
+  type Fault,
+  type Nemesis,
+  type NemesisHooks,
+  nodeOrLeader,
+  pass,
+  randomNode,
+  repeatFault,
+} from './nemesis/nemesis.ts';
 export { calmNetwork, cutAtRandom, disturbNetwork, type NetworkChaos } from './nemesis/network-chaos.ts';
+export { handOverAndClose } from './nemesis/planned-stops.ts';
 export { CrashEvidence } from './processes/crash-evidence.ts';
 export { findFreeBase, findFreePorts } from './processes/free-ports.ts';
 export { buildGoProgram } from './processes/go-program.ts';

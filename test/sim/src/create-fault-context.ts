@@ -1,8 +1,10 @@
+import type { Random } from '@flotilla/runtime';
+import { crashFor, type NemesisHooks, type TestNode } from '@flotilla/test-harness';
 import { Ambushes } from './ambushes.ts';
-import { crashFor } from './crashes.ts';
 import type { FaultContext } from './fault-context.ts';
 import { Floods } from './floods/floods.ts';
-import { Losses } from './losses.ts';
+import { leaveFormerLayout } from './former-layout.ts';
+import { isDamageError, Losses } from './losses.ts';
 import { Rivals } from './rivals.ts';
 import type { Histories } from './sim-client.ts';
 
@@ -23,6 +25,39 @@ export function createFaultContext(
     crashFor: (node, ms) => crashFor(context, node, ms, random),
   });
   const floods = new Floods(base);
-  const context: FaultContext = { ...base, floods, rivals, ambushes, losses, opening: new Set(), paused: new Set() };
+  const hooks: NemesisHooks = {
+    beforeCrash: (random) => beWriting(context, random),
+    beforePlainCrash: (node) => leaveFormerLayout(context, node),
+    beforeResume: (node) => (plan.active.has('rivals') ? probeSleeper(context, node) : undefined),
+    isLost: (node) => losses.isLost(node),
+    replace: (node, error) =>
+      losses.isDamaged(node) && isDamageError(error)
+        ? losses.replace(context, node, (error as Error).message)
+        : undefined,
+  };
+  const context: FaultContext = {
+    ...base,
+    hooks,
+    floods,
+    rivals,
+    ambushes,
+    losses,
+    opening: new Set(),
+    paused: new Set(),
+  };
   return context;
+}
+
+/** Half of the time, resolves while writes are in flight. */
+async function beWriting({ cluster, plan, rivals }: FaultContext, random: Random): Promise<void> {
+  if (!plan.active.has('rivals') || random.fraction() < 0.5) return;
+  void rivals.burst(random, 50);
+  await cluster.clock.timers.sleep(random.fraction() * Math.min(100, plan.syncMs.max));
+}
+
+/** Asks a store that was paused, before it hears what has happened meanwhile. */
+function probeSleeper({ cluster, rivals }: FaultContext, node: TestNode): Promise<void> {
+  node.runtime.resume();
+  rivals.probe(node);
+  return cluster.clock.timers.sleep(1);
 }

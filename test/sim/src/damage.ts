@@ -1,16 +1,19 @@
 import type { Random } from '@flotilla/runtime';
 import {
+  cutNode,
   type DiskDamage,
   damageLog,
   damageSnapshotFile,
   damageState,
   loseDatabase,
+  pass,
+  randomNode,
+  startNode,
   type TestNode,
   truncateLog,
 } from '@flotilla/test-harness';
-import { cutNode, isDamageError, start } from './crashes.ts';
-import { type Fault, type FaultContext, randomNode } from './fault-context.ts';
-import { pass } from './faulty-cluster.ts';
+import type { Fault, FaultContext } from './fault-context.ts';
+import { isDamageError } from './losses.ts';
 
 /** The kinds of damage to the disk of a store that is down. */
 const downDamages = [damageLog, damageLog, damageState, damageState, loseDatabase] as const;
@@ -74,7 +77,7 @@ async function rotWhileDown(context: FaultContext, node: TestNode, random: Rando
 /** Starts a node; with damage that matters it must not open. */
 async function startDamaged(context: FaultContext, node: TestNode, found: DiskDamage | undefined): Promise<void> {
   const isNeeded = found?.isThere() === true;
-  await start(context, node);
+  await startNode(context, node);
   if (isNeeded && !context.losses.isLost(node)) {
     throw new Error(`${node.name} did not notice that ${found.what}`);
   }

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
-import { crash, isDamageError, start } from './crashes.ts';
-import { type Fault, randomNode } from './fault-context.ts';
-import { pass } from './faulty-cluster.ts';
+import { crashAndStart, pass, randomNode, startNode } from '@flotilla/test-harness';
+import type { Fault } from './fault-context.ts';
+import { isDamageError } from './losses.ts';
 import { ViolationError } from './violation-error.ts';
 
 /**
@@ -26,6 +26,6 @@ export const descriptors: Fault = async (context, random) => {
     throw new ViolationError(`${node.name} takes a lack of descriptors for damage: ${fatal.message}`);
   }
   // Another fault may have stopped the node meanwhile. That fault does not start the node again, so this one has to.
-  await (fatal === undefined ? start(context, node) : crash(context, node, random));
+  await (fatal === undefined ? startNode(context, node) : crashAndStart(context, node, random));
   excused.delete(node);
 };

@@ -1,5 +1,4 @@
-import type { Random } from '@flotilla/runtime';
-import type { TestNode } from '@flotilla/test-harness';
+import type { Fault as FaultOf, NemesisHooks } from '@flotilla/test-harness';
 import type { Ambushes } from './ambushes.ts';
 import type { EventTrace } from './event-trace.ts';
 import type { FaultyCluster } from './faulty-cluster.ts';
@@ -15,13 +14,8 @@ export interface FaultContext extends FaultyCluster {
   readonly losses: Losses;
   readonly ambushes: Ambushes;
   readonly floods: Floods;
+  readonly hooks: NemesisHooks;
 }
 
 /** One kind of fault, as a function that injects it once. */
-export type Fault = (context: FaultContext, random: Random) => Promise<void> | void;
-
-/** A random running store that no other fault is acting on; `undefined` when the draw finds none. */
-export function randomNode({ cluster, excused }: FaultContext, random: Random): TestNode | undefined {
-  const node = cluster.nodes[random.integer(0, cluster.nodes.length)];
-  return node?.store === undefined || excused.has(node) ? undefined : node;
-}
+export type Fault = FaultOf<FaultContext>;

@@ -1,7 +1,7 @@
 import { SchedulerError } from '@flotilla/scheduler-client';
-import { cancelOrders, canLose, type TestCluster, type TestNode } from '@flotilla/test-harness';
+import { cancelOrders, canLose, pass, type TestCluster, type TestNode } from '@flotilla/test-harness';
 import type { EventTrace } from './event-trace.ts';
-import { type FaultyCluster, pass } from './faulty-cluster.ts';
+import type { FaultyCluster } from './faulty-cluster.ts';
 
 /**
  * Stores that are lost for good with their disks, and what an operator and the scheduler do about them: another store takes
@@ -124,4 +124,10 @@ export class Losses {
       }
     }
   }
+}
+
+/** Whether a store says that its disk is not what it wrote. */
+export function isDamageError(error: unknown): boolean {
+  const code = (error as { readonly code?: unknown }).code;
+  return code === 'corruptedRecord' || code === 'corrupted' || code === 'engineCorrupted';
 }

@@ -1,6 +1,7 @@
 import { eraftpb, metapb, raft_serverpb } from '@flotilla/protocol';
 import type { Random } from '@flotilla/runtime';
-import { type Fault, randomNode } from './fault-context.ts';
+import { randomNode } from '@flotilla/test-harness';
+import type { Fault } from './fault-context.ts';
 
 const { MessageType } = eraftpb;
 const kinds = [

@@ -1,5 +1,5 @@
-import { type Fault, randomNode } from './fault-context.ts';
-import { pass } from './faulty-cluster.ts';
+import { pass, randomNode } from '@flotilla/test-harness';
+import type { Fault } from './fault-context.ts';
 
 /** Workers beside a store's own thread die or hang in the middle of what they do, and are replaced. */
 export const taskDeaths: Fault = async (context, random) => {

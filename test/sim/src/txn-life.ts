@@ -1,7 +1,7 @@
 import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
 import { type kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
-import type { Random, SimulatedRuntime } from '@flotilla/runtime';
-import type { TestCluster } from '@flotilla/test-harness';
+import type { Random } from '@flotilla/runtime';
+import { ClientProcess, type TestCluster } from '@flotilla/test-harness';
 import type { ChangeCalls, QueueCalls, TransactionClient } from '@flotilla/transaction';
 import type { TxnAnswers } from './txn-answers.ts';
 
@@ -16,28 +16,22 @@ export interface LifeOptions {
  * One process of a client. When it dies nothing of it goes on, and what it had under way is never answered. Now and then it stands still
  * for longer than its locks live; and some of its requests to lock keys come late, or once more.
  */
-export class Life {
+export class Life extends ClientProcess {
   readonly client: TransactionClient<Uint8Array> & QueueCalls & ChangeCalls;
-  readonly died: Promise<void>;
-  readonly runtime: SimulatedRuntime;
   /** Whether the process stands still now and then. */
   mayStandStill = true;
   readonly #cluster: TestCluster;
   readonly #random: Random;
   readonly #answers: TxnAnswers;
   readonly #lockTtlMs: number;
-  #die: () => void = () => {};
   #messagesLeft = Number.POSITIVE_INFINITY;
 
   constructor(name: string, { answers, cluster, timeScale }: LifeOptions) {
+    super(cluster, name);
     this.#answers = answers;
     this.#cluster = cluster;
     this.#random = cluster.world.random.fork(name);
-    this.runtime = cluster.world.createRuntime(name);
     this.#lockTtlMs = 3_000 * timeScale;
-    this.died = new Promise((resolve) => {
-      this.#die = resolve;
-    });
     this.client = cluster.createTransactionClient(name, {
       runtime: this.runtime,
       through: (channels) => this.#mortal(channels),
@@ -58,19 +52,9 @@ export class Life {
     });
   }
 
-  get isDead(): boolean {
-    return this.#messagesLeft <= 0;
-  }
-
   /** Dies with one of the next messages: before it leaves, or when its answer comes. */
   dieAfter(messages: number): void {
-    if (this.#messagesLeft > 0) this.#messagesLeft = messages;
-  }
-
-  die(): void {
-    this.#messagesLeft = 0;
-    this.runtime.halt();
-    this.#die();
+    this.#messagesLeft = messages;
   }
 
   #mortal(inner: StoreChannels): StoreChannels {
@@ -112,13 +96,7 @@ export class Life {
         // Connections duplicate nothing: a refused request can take effect later only if its sender has not heard the refusal.
         return hasCopy && !isAccepted(outcome) ? { type: 'broken', cause: new Error('the answer is lost') } : outcome;
       },
-      stream: (storeId, method, request) => {
-        const stream = inner.stream(storeId, method, request);
-        // The system ends the connections of a dead process.
-        void this.died.then(() => stream.close());
-        const next = () => stream.next().then((event) => (this.#messagesLeft > 0 ? event : never));
-        return { next, close: () => stream.close() };
-      },
+      stream: (storeId, method, request) => this.mortalStream(inner.stream(storeId, method, request)),
       isAnswering: (storeId) => inner.isAnswering?.(storeId) === true,
       doubt: (storeId) => inner.doubt(storeId),
       close: () => inner.close(),
@@ -128,13 +106,12 @@ export class Life {
   /** Notes that a message comes or goes; says whether the process lives on. */
   #step(): boolean {
     this.#messagesLeft -= 1;
-    if (this.#messagesLeft <= 0) {
+    if (this.isDead || this.#messagesLeft <= 0) {
       this.die();
       return false;
     }
     if (this.#random.fraction() < 0.002 && this.mayStandStill) {
-      this.runtime.pause();
-      this.#cluster.clock.timers.after(this.#lockTtlMs * (1 + this.#random.fraction()), () => this.runtime.resume());
+      this.pauseFor(this.#lockTtlMs * (1 + this.#random.fraction()));
     }
     return true;
   }

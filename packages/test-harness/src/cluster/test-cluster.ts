@@ -19,7 +19,7 @@ import {
   type RegionMachineKind,
   testRaftStoreConfig,
 } from '@flotilla/raftstore';
-import { assert, createMemoryLogger, type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
+import { assert, createMemoryLogger, InvariantError, type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
 import { MockScheduler, type SchedulerClient } from '@flotilla/scheduler-client';
 import { type AdmissionRules, openAdmissionController } from '@flotilla/server';
 import { createLocalStore } from '@flotilla/server/local-store';
@@ -124,6 +124,8 @@ export class TestCluster implements AsyncDisposable {
   readonly upkeep: Tally = new Tally();
   /** The assertions that calls have broken in the stores. */
   readonly brokenInvariants: Error[] = [];
+  /** Called when a store stops by itself, as after a failure of its disk or an error in a machine. */
+  onStoreStop: (node: TestNode, error: Error) => void = () => {};
   readonly #config: Partial<RaftStoreConfig>;
   readonly #syncMs: TestClusterOptions['syncMs'];
   readonly #machines: readonly RegionMachineKind[];
@@ -168,7 +170,7 @@ export class TestCluster implements AsyncDisposable {
     this.#callsAtOnce = options.callsAtOnce;
     this.shortcuts.follow(() => ({ ...this.#fastPathHits, waitedCalls: this.#waitedCalls }));
     this.#connectScheduler = options.connectScheduler ?? (() => this.scheduler.createClient());
-    this.#driver = new WorldDriver(this.world);
+    this.#driver = new WorldDriver(this.world, (what, limitMs) => this.#overdue(what, limitMs));
   }
 
   /** A cluster whose first region has a replica on each of `count` stores. */
@@ -323,6 +325,7 @@ export class TestCluster implements AsyncDisposable {
       createTaskLife: (worker) => new TaskLife(() => node.taskFate?.(worker)),
       onFatal: run.fatal((error) => {
         node.fatal = error;
+        this.onStoreStop(node, error);
       }),
     });
   }
@@ -331,7 +334,7 @@ export class TestCluster implements AsyncDisposable {
   createClient(name: string, config: ConstructorParameters<typeof SimulatedClient>[0]['config'] = {}): SimulatedClient {
     const runtime = this.world.createRuntime(`client ${name}`);
     return new SimulatedClient({
-      ...this.#reachOf(runtime),
+      ...this.reachOf(runtime),
       runtime,
       config: { callsAtOnce: this.#callsAtOnce, ...config },
     });
@@ -341,7 +344,7 @@ export class TestCluster implements AsyncDisposable {
   createMachineClient(name: string, key: Uint8Array, config: Partial<RawClientConfig> = {}): MachineClient {
     const runtime = this.world.createRuntime(`client ${name}`);
     const settings = { requestTimeoutMs: 10_000, attemptTimeoutMs: 1_000, retryMaxMs: 100, ...config };
-    return createMachineClient({ ...this.#reachOf(runtime), key, config: settings });
+    return createMachineClient({ ...this.reachOf(runtime), key, config: settings });
   }
 
   /** A client of transactions, with keys and values as bytes; its calls settle while the world is run. */
@@ -356,7 +359,7 @@ export class TestCluster implements AsyncDisposable {
   transactionClientOptions(name: string, plan: TransactionClientPlan = {}): TransactionClientOptions {
     const runtime = plan.runtime ?? this.world.createRuntime(`client ${name}`);
     return {
-      ...this.#reachOf(runtime, plan),
+      ...this.reachOf(runtime, plan),
       config: plan.config,
       routing: {
         requestTimeoutMs: 10_000,
@@ -368,7 +371,8 @@ export class TestCluster implements AsyncDisposable {
     };
   }
 
-  #reachOf(
+  /** The ways by which a client's process reaches the scheduler and the stores. */
+  reachOf(
     runtime: SimulatedRuntime,
     { admit, through }: TransactionClientPlan = {},
   ): ClusterReach & { channels: StoreChannels } {
@@ -519,14 +523,14 @@ export class TestCluster implements AsyncDisposable {
   async poll(what: string, predicate: () => boolean, limitMs = 60_000, everyMs = 10): Promise<void> {
     const endMs = this.world.nowMs + limitMs;
     while (!predicate()) {
-      assert(this.world.nowMs < endMs, `not in time: ${what}`, { limitMs, nowMs: this.world.nowMs });
+      if (this.world.nowMs >= endMs) throw this.#overdue(`not in time: ${what}`, limitMs);
       await this.sleep(everyMs);
     }
   }
 
   /** Runs the world until `predicate` holds, asking after each event. */
   async until(what: string, predicate: () => boolean, limitMs = 60_000): Promise<void> {
-    assert(await this.#driver.until(predicate, limitMs), `not in time: ${what}`, { limitMs, nowMs: this.world.nowMs });
+    if (!(await this.#driver.until(predicate, limitMs))) throw this.#overdue(`not in time: ${what}`, limitMs);
   }
 
   /** The running node whose peer of a region, the first unless given, leads in the highest term. */
@@ -604,6 +608,17 @@ export class TestCluster implements AsyncDisposable {
 
   regionOn(node: TestNode): metapb.Region {
     return this.statusOf(node)?.region ?? this.region;
+  }
+
+  /** The error of a wait that has run out. A store that has stopped is the likeliest cause. */
+  #overdue(what: string, limitMs: number): Error {
+    const { nowMs, seed } = this.world;
+    const stopped = this.nodes.flatMap(({ fatal, name }) => (fatal === undefined ? [] : { fatal, name }));
+    const error = new InvariantError(what, { limitMs, nowMs, seed });
+    const [first] = stopped;
+    if (first === undefined) return error;
+    error.message += `; stopped: ${stopped.map(({ name }) => name).join(', ')}`;
+    return Object.assign(error, { cause: first.fatal });
   }
 
   #hold(node: TestNode): void {

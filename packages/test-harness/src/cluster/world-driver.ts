@@ -1,8 +1,9 @@
-import { assert, type SimulatedWorld } from '@flotilla/runtime';
+import type { SimulatedWorld } from '@flotilla/runtime';
 
 /** Runs a world for as long as somebody waits for it; any number of callers may wait at once. */
 export class WorldDriver {
   readonly #world: SimulatedWorld;
+  readonly #overdue: (what: string, limitMs: number) => Error;
   /** Counts settled promises, so that the loop that runs the world notices each. */
   #settled = 0;
   readonly #predicates = new Set<() => boolean>();
@@ -10,7 +11,9 @@ export class WorldDriver {
   readonly #limits = new Set<{ readonly endMs: number }>();
   #running: Promise<void> | undefined;
 
-  constructor(world: SimulatedWorld) {
+  /** `overdue` makes the error of a wait that has run out. */
+  constructor(world: SimulatedWorld, overdue: (what: string, limitMs: number) => Error) {
+    this.#overdue = overdue;
     this.#world = world;
   }
 
@@ -27,7 +30,7 @@ export class WorldDriver {
     };
     promise.then(settle, settle);
     await this.#runWhile(() => !isSettled, limitMs);
-    assert(isSettled, 'the promise settled in time', { limitMs, nowMs: this.#world.nowMs });
+    if (!isSettled) throw this.#overdue('the promise has not settled', limitMs);
     return promise;
   }
 

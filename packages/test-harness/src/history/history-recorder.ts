@@ -4,6 +4,8 @@ import type { Json, Operation, OperationOutcome } from './operation.ts';
 import { misfitOf, pairEvents } from './pair-events.ts';
 
 const nanosecondsPerMillisecond = 1_000_000;
+/** Leaves the lower numbers to the callers of `invoke`. */
+const firstRecordingProcess = 1_000;
 
 /** An operation under way; one of the three is called, once. */
 export interface OpenOperation {
@@ -60,6 +62,24 @@ export class HistoryRecorder {
       fail: () => end('fail', null),
       info: () => end('info', null),
     };
+  }
+
+  /**
+   * Makes a call, records it under a process number that is free, and passes its result or its error on. An error counts as an unknown
+   * outcome, and the result `undefined` as `null`. The values are kept as they are, and must not be changed afterwards.
+   */
+  async record<Result>(op: string, key: string, input: unknown, call: () => PromiseLike<Result>): Promise<Result> {
+    let process = firstRecordingProcess;
+    while (this.#open.has(process)) process += 1;
+    const operation = this.invoke(process, op, key, input as Json);
+    try {
+      const result = await call();
+      operation.ok(result as Json);
+      return result;
+    } catch (error) {
+      operation.info();
+      throw error;
+    }
   }
 
   #note(event: HistoryEvent): HistoryEvent {

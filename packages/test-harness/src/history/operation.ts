@@ -1,4 +1,6 @@
-/** A JSON value; all values of a history have this type. */
+import { inspect, types } from 'node:util';
+
+/** A JSON value, as in a history that can be written to a file. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 
 /**
@@ -31,9 +33,15 @@ export interface Operation {
 /** Formats an operation in one line, for people: `process 3: put "x" "1" → ok [4, 7]`, with the orders of its two events. */
 export function describeOperation(operation: Operation): string {
   const { process, op, key, input, output, outcome, invokeOrder, returnOrder } = operation;
-  const called = input === null ? '' : ` ${JSON.stringify(input)}`;
-  const answered = outcome === 'ok' && output !== null ? ` ${JSON.stringify(output)}` : '';
+  const called = input === null ? '' : ` ${JSON.stringify(input, shown)}`;
+  const answered = outcome === 'ok' && output !== null ? ` ${JSON.stringify(output, shown)}` : '';
   const name = key === '' ? op : `${op} ${JSON.stringify(key)}`;
   const end = returnOrder === Infinity ? '∞' : returnOrder;
   return `process ${process}: ${name}${called} → ${outcome}${answered} [${invokeOrder}, ${end}]`;
+}
+
+/** `HistoryRecorder.record` takes any result of a program, also one that JSON has no form for. */
+function shown(_name: string, value: unknown): unknown {
+  const isBeyondJson = typeof value === 'bigint' || types.isMap(value) || types.isSet(value);
+  return isBeyondJson ? inspect(value, { breakLength: Infinity }) : value;
 }

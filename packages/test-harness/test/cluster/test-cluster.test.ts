@@ -27,8 +27,19 @@ describe('createTestCluster', () => {
 
   it('complains about a promise that does not settle, and runs on', async () => {
     await using cluster = await createTestCluster({ stores: 1 });
-    await expect(cluster.run(new Promise(() => {}), 100)).rejects.toThrow('the promise settled in time');
+    await expect(cluster.run(new Promise(() => {}), 100)).rejects.toThrow('the promise has not settled');
     await cluster.advance(10);
+  });
+
+  it('names the seed and the stores that have stopped when a wait runs out', async () => {
+    await using cluster = await createTestCluster({ stores: 1, seed: 4711 });
+    for (const { raftDisk } of cluster.nodes) raftDisk.faults = { sync: () => 'diskFull' };
+    await cluster.client.put(Buffer.from('a'), Buffer.from('b'), { timeoutMs: 100 }).catch(() => {});
+    await expect(cluster.run(new Promise(() => {}), 100)).rejects.toMatchObject({
+      message: expect.stringMatching(/seed: 4711 .*stopped: node 1$/),
+      cause: { code: 'diskFull' },
+    });
+    for (const node of cluster.nodes) cluster.crash(node);
   });
 });
 

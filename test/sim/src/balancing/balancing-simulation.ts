@@ -4,6 +4,7 @@ import {
   awaitEqualReplicas,
   ClusterObserver,
   calmNetwork,
+  calmStores,
   checkFinalValues,
   checkRegister,
   describeVerdict,
@@ -17,7 +18,7 @@ import {
 import { createFaultContext } from '../create-fault-context.ts';
 import { EventTrace } from '../event-trace.ts';
 import type { FaultContext } from '../fault-context.ts';
-import { calmStores, disturb } from '../faults.ts';
+import { disturb } from '../faults.ts';
 import { DrawnCluster } from '../limits.ts';
 import { describePlan } from '../plan.ts';
 import type { SimulationOutcome } from '../simulation.ts';

@@ -1,11 +1,9 @@
 import { metapb } from '@flotilla/protocol';
 import type { Random } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
-import { canLose, storedPeers, type TestNode } from '@flotilla/test-harness';
-import { start } from '../crashes.ts';
+import { canLose, pass, randomNode, startNode, storedPeers, type TestNode } from '@flotilla/test-harness';
 import { cutOff } from '../cut-off.ts';
-import { type FaultContext, randomNode } from '../fault-context.ts';
-import { pass } from '../faulty-cluster.ts';
+import type { FaultContext } from '../fault-context.ts';
 import { replicas } from './balancing-plan.ts';
 import type { SchedulerProcess } from './scheduler-process.ts';
 
@@ -64,7 +62,7 @@ export class FleetFaults {
       const newcomer = cluster.createNode();
       // A start opens the engines anew, so the node has to let go of its disks first.
       cluster.crash(newcomer);
-      return start(this.#context, newcomer);
+      return startNode(this.#context, newcomer);
     }
     const node = randomNode(this.#context, this.#random);
     if (node === undefined) return;

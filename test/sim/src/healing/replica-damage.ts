@@ -1,9 +1,15 @@
 import { dataRange, dataRanges, type KeyRange, SimulatedEngine, storedFamilies } from '@flotilla/engine';
 import type { Random } from '@flotilla/runtime';
-import { canLose, orderAnyChange, storedPeers, type TestCluster, type TestNode } from '@flotilla/test-harness';
-import { crashFor } from '../crashes.ts';
+import {
+  canLose,
+  crashFor,
+  orderAnyChange,
+  pass,
+  storedPeers,
+  type TestCluster,
+  type TestNode,
+} from '@flotilla/test-harness';
 import type { FaultContext } from '../fault-context.ts';
-import { pass } from '../faulty-cluster.ts';
 import type { SimulationExtension } from '../simulation.ts';
 import { ViolationError } from '../violation-error.ts';
 import { canaryKeys, regionHolding, rotCanary, unhealed, writeCanaries } from './canaries.ts';

@@ -14,8 +14,7 @@ import {
   volunteerOnce,
 } from '@flotilla/scheduler';
 import { isSchedulerError, memberAddress, memberAddresses } from '@flotilla/scheduler-client';
-import type { TestCluster, TestNode } from '@flotilla/test-harness';
-import { handOverAndClose } from '../planned-stops.ts';
+import { handOverAndClose, type TestCluster, type TestNode } from '@flotilla/test-harness';
 import type { ReplicatedScheduler } from './replicated-scheduler.ts';
 
 /** What the nodes of a simulation share. */

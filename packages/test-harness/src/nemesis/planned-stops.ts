@@ -1,9 +1,8 @@
 import type { SchedulerMember } from '@flotilla/scheduler';
 import { handOver } from '@flotilla/server';
-import type { TestCluster, TestNode } from '@flotilla/test-harness';
-import { start } from './crashes.ts';
-import { type Fault, randomNode } from './fault-context.ts';
-import { pass } from './faulty-cluster.ts';
+import type { TestCluster, TestNode } from '../cluster/test-cluster.ts';
+import { startNode } from './crashes.ts';
+import { type Fault, pass, randomNode } from './nemesis.ts';
 
 /** A node's default time for its hand-over. */
 const shutdownMs = 5_000;
@@ -25,7 +24,7 @@ export const stops: Fault = async (context, random) => {
   // Another fault has taken it in hand meanwhile, and starts it.
   if (excused.has(node)) return;
   await pass(context, 1 + random.fraction() ** 2 * 8_000);
-  await start(context, node);
+  await startNode(context, node);
 };
 
 /** How a node stops. */

@@ -1,26 +1,24 @@
 import type { Random } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
-import type { TestCluster, TestNode } from '@flotilla/test-harness';
-import { type Fault, type FaultContext, randomNode } from './fault-context.ts';
-import { pass } from './faulty-cluster.ts';
-import { leaveFormerLayout } from './former-layout.ts';
+import type { TestCluster, TestNode } from '../cluster/test-cluster.ts';
+import { type Fault, type Nemesis, pass, randomNode } from './nemesis.ts';
 
 /** One store crashes, and comes back. */
 export const crashes: Fault = async (context, random) => {
   const node = randomNode(context, random);
   if (node === undefined) return;
-  await beWriting(context, random);
+  await context.hooks.beforeCrash?.(random);
   if (random.fraction() < 0.6) await strike(context, node, random, () => cutNode(context, node, random));
-  else await leaveFormerLayout(context, node);
+  else await context.hooks.beforePlainCrash?.(node);
   // Another fault has taken it in hand meanwhile, and starts it.
   if (context.excused.has(node)) return;
-  await crash(context, node, random);
+  await crashAndStart(context, node, random);
 };
 
 /** All stores lose power at once. */
 export const powerCuts: Fault = async (context, random) => {
   if (random.fraction() < 0.5) return;
-  await beWriting(context, random);
+  await context.hooks.beforeCrash?.(random);
   const { cluster, trace } = context;
   const cutAll = (): void => {
     trace.note('a power cut of every store');
@@ -31,26 +29,26 @@ export const powerCuts: Fault = async (context, random) => {
   else cutAll();
   await pass(context, random.integer(1, 2_000));
   // Another fault has what it has excused in its hands, and starts it.
-  for (const node of [...cluster.nodes]) if (!context.excused.has(node)) await start(context, node);
+  for (const node of [...cluster.nodes]) if (!context.excused.has(node)) await startNode(context, node);
 };
 
 /** Crashes a store if it runs, and starts it again after a while. */
-export async function crash(context: FaultContext, node: TestNode, random: Random): Promise<void> {
+export async function crashAndStart(context: Nemesis, node: TestNode, random: Random): Promise<void> {
   if (node.store !== undefined) cutNode(context, node, random);
   await pass(context, 1 + random.fraction() ** 2 * 8_000);
-  await start(context, node);
+  await startNode(context, node);
 }
 
 /** Crashes a store unless another fault has it in its hands; it starts again `ms` later. */
-export async function crashFor(context: FaultContext, node: TestNode, ms: number, random: Random): Promise<void> {
+export async function crashFor(context: Nemesis, node: TestNode, ms: number, random: Random): Promise<void> {
   if (node.store === undefined || context.excused.has(node)) return;
   cutNode(context, node, random);
   await context.cluster.clock.timers.sleep(ms);
-  await start(context, node);
+  await startNode(context, node);
 }
 
 /** Ends a store hard. */
-export function cutNode({ cluster, trace }: FaultContext, node: TestNode, random: Random): void {
+export function cutNode({ cluster, trace }: Nemesis, node: TestNode, random: Random): void {
   trace.note(`${node.name} crashes`);
   cut(cluster, node, random);
 }
@@ -59,12 +57,12 @@ export function cutNode({ cluster, trace }: FaultContext, node: TestNode, random
  * Starts a node unless it runs; without the scheduler, or with a failing disk, it is tried again and again, as a supervisor of
  * processes does. One that finds its disk damaged, and has a cause for it, is replaced.
  */
-export async function start(context: FaultContext, node: TestNode): Promise<void> {
-  const { cluster, excused, losses, opening, trace } = context;
-  if (node.store !== undefined || opening.has(node) || losses.isLost(node)) return;
+export async function startNode(context: Nemesis, node: TestNode): Promise<void> {
+  const { cluster, excused, hooks, opening, trace } = context;
+  if (node.store !== undefined || opening.has(node) || hooks.isLost?.(node)) return;
   opening.add(node);
   try {
-    while (node.store === undefined && !losses.isLost(node)) {
+    while (node.store === undefined && !hooks.isLost?.(node)) {
       trace.note(`${node.name} starts`);
       node.fatal = undefined;
       const error: unknown = await cluster.restart(node).then(
@@ -72,8 +70,9 @@ export async function start(context: FaultContext, node: TestNode): Promise<void
         (cause: unknown) => cause,
       );
       if (error === undefined) return;
-      if (losses.isDamaged(node) && isDamageError(error)) {
-        await losses.replace(context, node, (error as Error).message);
+      const replacing = hooks.replace?.(node, error);
+      if (replacing !== undefined) {
+        await replacing;
         return;
       }
       if (!(error instanceof SchedulerError) && !excused.has(node)) {
@@ -88,17 +87,28 @@ export async function start(context: FaultContext, node: TestNode): Promise<void
   }
 }
 
-/** Whether a store says that its disk is not what it wrote. */
-export function isDamageError(error: unknown): boolean {
-  const code = (error as { readonly code?: unknown }).code;
-  return code === 'corruptedRecord' || code === 'corrupted' || code === 'engineCorrupted';
+/** Ends the faults of the stores' processes, and starts every store that is down. */
+export async function calmStores(context: Nemesis): Promise<void> {
+  const { cluster } = context;
+  for (const node of [...cluster.nodes]) {
+    node.clockRate = 1;
+    node.requestMs = 0;
+    node.taskFate = undefined;
+    node.schedulerLink?.replace();
+    cluster.resume(node);
+    if (node.fatal !== undefined && context.excused.has(node)) {
+      cluster.crash(node);
+      node.fatal = undefined;
+    }
+    await startNode(context, node);
+  }
 }
 
 /**
  * Has `end` called in the middle of what a store does: between two of its effects, or two promise continuations after one;
  * at the latest after a while.
  */
-async function strike(context: FaultContext, node: TestNode, random: Random, end: () => void): Promise<void> {
+async function strike(context: Nemesis, node: TestNode, random: Random, end: () => void): Promise<void> {
   const { cluster, trace } = context;
   const effects = random.integer(1, 40);
   const continuations = random.fraction() < 0.3 ? 0 : random.integer(1, 60);
@@ -108,13 +118,6 @@ async function strike(context: FaultContext, node: TestNode, random: Random, end
   });
   for (let waits = 0; waits < 20 && !isOver(); waits += 1) await pass(context, 100);
   if (!isOver()) end();
-}
-
-/** Half of the time, resolves while writes are in flight. */
-async function beWriting({ cluster, plan, rivals }: FaultContext, random: Random): Promise<void> {
-  if (!plan.active.has('rivals') || random.fraction() < 0.5) return;
-  void rivals.burst(random, 50);
-  await cluster.clock.timers.sleep(random.fraction() * Math.min(100, plan.syncMs.max));
 }
 
 /** A hard crash; what was written and not synced survives as far as chance has it. */
