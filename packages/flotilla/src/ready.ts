@@ -91,11 +91,11 @@ export async function untilReady(parts: ReadyParts, given: ReadyOptions): Promis
   }
 }
 
-function checkReplicas(replicas: number, { schedulerClient }: ClusterAccess): void {
+function checkReplicas(replicas: number, { routes, schedulerClient }: ClusterAccess): void {
   if (!Number.isInteger(replicas) || replicas < 1) {
     throw new InvalidArgumentError(`replicas must be a whole number of at least 1; got ${inspect(replicas)}`);
   }
-  if (replicas > 1 && schedulerClient.endpoints === undefined) {
+  if (replicas > 1 && schedulerClient.endpoints === undefined && routes?.localStore !== undefined) {
     throw new InvalidArgumentError('this database has one replica; open it with listen, so that other nodes can join');
   }
 }

@@ -42,6 +42,8 @@ const outputs: Readonly<Record<string, string>> = {
   'packages/flotilla/docs/indexes.md 1': 'ada 1\nada 1843\n',
   'packages/flotilla/docs/indexes.md 2': '1 1\n',
   'packages/flotilla/docs/patches.md 1': '{ cents: 100 }\ncents 30\n2\n',
+  'packages/flotilla/docs/simulation.md 1': '',
+  'packages/flotilla/docs/simulation.md 2': '',
   'packages/flotilla/docs/queries.md 1': 'b\n2\n',
   'packages/flotilla/docs/how-to/admin-list.md 1': '3-4 of 5: 5,4\n',
   'packages/flotilla/docs/how-to/atomic-counter.md 1': '30\n30\n',

@@ -9,8 +9,8 @@ const forbidden: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * The files that may use real time, randomness and the process directly. Among them, the simulated world lets real promises settle between
- * its events, and threads that share a database have to notice each other's end. The holder of a shared directory hands it over when
+ * The files that may use real time, randomness and the process directly. Among them, a simulation replaces the globals for a user's
+ * program, and threads that share a database have to notice each other's end. The holder of a shared directory hands it over when
  * its process has nothing left to do. An archive is completed then too, and is reached with the variables of the process.
  */
 const edges = [
@@ -21,7 +21,7 @@ const edges = [
   'packages/runtime/src/durable-files.ts',
   'packages/runtime/src/standard-log.ts',
   'packages/runtime/src/system-runtime.ts',
-  'packages/runtime/src/simulated-world.ts',
+  'packages/flotilla/src/simulation/virtual-globals.ts',
   'packages/engine/src/shared-databases.ts',
   'packages/embedded/src/shared/shared-directory.ts',
   'packages/embedded/src/archived-directory.ts',

@@ -15,6 +15,7 @@ export {
   checkFencing,
   checkFinalValues,
   checkLeaders,
+  checkLinearizable,
   checkListAppend,
   checkRegionTiling,
   checkRegister,
@@ -46,10 +47,13 @@ export {
   isPassed,
   type Json,
   type LeaderObservation,
+  type LinearizableCheckOptions,
   type LinkFaults,
   loseDatabase,
   type MemberPlacement,
   type MemberPlan,
+  type Model,
+  type ModelCall,
   NodeRun,
   type NodeStatus,
   type Operation,
@@ -87,3 +91,8 @@ export {
   type WatchRecord,
   waitUntil,
 } from '@flotilla/test-harness';
+export type { FaultName } from '../simulation/faults.ts';
+export { type SimulateOptions, simulate } from '../simulation/simulate.ts';
+export type { SimulatedConnectOptions, Simulation } from '../simulation/simulation.ts';
+export { SimulationError } from '../simulation/simulation-error.ts';
+export type { TimelineEvent } from '../simulation/timeline.ts';

@@ -7,6 +7,7 @@ import { eventually } from '../../../test-harness/test/until.ts';
 import { callsAcrossRealms } from '../realm-program.ts';
 import { InstalledProject } from './installed-project.ts';
 import { callsUnderFakeTimers } from './ordinary-programs.ts';
+import { simulationsWith } from './simulated-programs.ts';
 
 // Jest and Next.js take 500 MB together, so that they are installed into this test's project and not into the checkout.
 
@@ -111,6 +112,21 @@ test('Jest and Vitest run tests under jsdom', async ({ skip }) => {
   const vitest = await project.run('vitest', 'run', '--globals', '--environment', 'jsdom', '--dir', 'vitest-dom');
   expect(vitest.code, vitest.output).toBe(0);
 }, 300_000);
+
+test.for(['node', 'jsdom'])(
+  'Jest and Vitest run simulations in the environment %s',
+  { timeout: 300_000 },
+  async (name, { skip }) => {
+    if (obstacle !== undefined) skip(obstacle);
+    const testOf = (load: string) => `test('simulations', async () => { ${simulationsWith(load)} }, 120_000);`;
+    await project.write('jest-sim/sim.test.js', testOf('require'));
+    await project.write('vitest-sim/sim.test.mjs', testOf('await import'));
+    const jest = await project.run('jest', '--runInBand', '--env', name, '--roots', 'jest-sim');
+    expect(jest.code, jest.output).toBe(0);
+    const vitest = await project.run('vitest', 'run', '--globals', '--environment', name, '--dir', 'vitest-sim');
+    expect(vitest.code, vitest.output).toBe(0);
+  },
+);
 
 test.for(['commonjs', 'module'])('tsx runs a program of the type %s', async (type, { skip }) => {
   if (obstacle !== undefined) skip(obstacle);

@@ -9,6 +9,7 @@ import {
   runsUnderFakeTimers,
   sharesAmongWorkers,
 } from './ordinary-programs.ts';
+import { simulates } from './simulated-programs.ts';
 import { checkTypes } from './type-check.ts';
 
 // The package as people install it: the packed tarball alone, in an empty project outside the checkout.
@@ -60,6 +61,7 @@ test('has types for TypeScript 5.9 and 7, however modules are resolved', async (
 test.for([
   ['lets a script end that forgets to close, unless it watches, works or holds a lock', endsWithoutClose],
   ['runs under the fake timers of node:test, whether they come before or after the import', runsUnderFakeTimers],
+  ['simulates a program under node:test, and fails the seed of an unhandled rejection', simulates],
   ['shares a directory among the workers of node:cluster, of which the holder is killed', sharesAmongWorkers],
   ['names the setting when a bundler has swallowed the native addon', namesTheBundlerSetting],
 ] as const)('%s', { timeout: 300_000 }, async ([, check], context) => {
