@@ -19,7 +19,9 @@ export async function readPassword(
 
 async function firstLine(path: string): Promise<string> {
   try {
-    return (await readFile(path, 'utf8')).split(/\r?\n/, 1)[0] ?? '';
+    return (
+      new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(await readFile(path)).split(/\r?\n/, 1)[0] ?? ''
+    );
   } catch (cause) {
     throw new CommandError(`cannot read ${path}: ${(cause as Error).message}`, exitCode.usage, { cause });
   }

@@ -39,7 +39,7 @@ export function readCommandLine<Config extends object>(
     Record<string, string | true | undefined> & { printConfig?: true; config?: string }
   >();
   const path = config ?? environment[program.fileVariable];
-  const file = path === undefined || path === '' ? undefined : { path, content: readFileContent(path) };
+  const file = path === undefined || path === '' ? undefined : { path, content: readConfigText(path, '--config') };
   return { config: configFromSources(program, { flags, environment, file }), printConfig: printConfig === true };
 }
 
@@ -70,11 +70,12 @@ function inGroup(group: string | undefined, option: Option): Option {
   return group === undefined ? option : option.helpGroup(`${group}:`);
 }
 
-function readFileContent(path: string): string {
+/** The text of the file that an option names, without a byte order mark. @throws {OptionsError} unless it can be read, and is UTF-8. */
+export function readConfigText(path: string, option: string): string {
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(readFileSync(path));
   } catch (error) {
     if (hasCode(error, 'ERR_ENCODING_INVALID_ENCODED_DATA')) throw new OptionsError([`${path}: ${notUtf8}`]);
-    throw new OptionsError([`--config ${path}: cannot be read: ${(error as Error).message}`]);
+    throw new OptionsError([`${option} ${path}: cannot be read: ${(error as Error).message}`]);
   }
 }

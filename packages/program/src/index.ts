@@ -1,6 +1,6 @@
 export { hostOf, portOf } from '@flotilla/runtime';
 export { answerCommandLine, type CommandLineProcess } from './answer-command-line.ts';
-export { type CommandLine, type CommandLineOutput, readCommandLine } from './command-line.ts';
+export { type CommandLine, type CommandLineOutput, readCommandLine, readConfigText } from './command-line.ts';
 export { type ExitCode, exitCode } from './exit-code.ts';
 export { cureOf } from './file-failure.ts';
 export {

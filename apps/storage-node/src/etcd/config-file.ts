@@ -1,7 +1,6 @@
 // etcd's `--config-file`. Its keys are the names of the flags, except for those of TLS, which stand in two sections
 // (`configYAML` in etcd's `server/embed/config.go`).
-import { readFileSync } from 'node:fs';
-import { OptionsError } from '@flotilla/program';
+import { OptionsError, readConfigText } from '@flotilla/program';
 import { type Document, isAlias, isScalar, parseDocument, Scalar, visit } from 'yaml';
 import { etcdFlags } from './etcd-flags.ts';
 import { judgeOtherFlag } from './other-flags.ts';
@@ -95,11 +94,9 @@ export function readConfigFile(path: string): { readonly settings: Setting[]; re
 }
 
 function parse(path: string): object {
+  const text = readConfigText(path, '--config-file');
   let content: unknown;
   try {
-    const bytes = readFileSync(path);
-    // Windows' tools save UTF-16. The decoder drops a byte order mark.
-    const text = new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(bytes);
     // As in etcd, the last of two equal keys counts, and so does only the first document.
     const document = parseDocument(text, { merge: true, uniqueKeys: false });
     const [error] = document.errors.filter(({ code }) => code !== 'MULTIPLE_DOCS');

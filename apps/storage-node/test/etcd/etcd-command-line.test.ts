@@ -185,7 +185,6 @@ cipher-suites: [
 test.each([
   ['as it is', yaml],
   ['with a byte order mark and the line ends of Windows', `\ufeff${yaml.replaceAll('\n', '\r\n')}`],
-  ['in UTF-16', Buffer.from(`\ufeff${yaml}`, 'utf16le')],
   ['between the marks of documents', `---\n${yaml}---\n`],
 ])('a configuration file is read %s', (_how, content) => {
   expect(read(`--config-file ${fileWith(content)}`)).toMatchObject({
@@ -215,6 +214,11 @@ test.each(['no', 'y', '2024_01', '2024-01-01'])(
     expect(read(`--config-file ${path}`)).toMatchObject({ config: { etcdName: name } });
   },
 );
+
+test.each(['latin1', 'utf16le'] as const)('a configuration file in %s is refused', (encoding) => {
+  const path = fileWith(Buffer.from('name: a\ndata-dir: ./données\n', encoding));
+  expect(linesOf(`--config-file ${path}`)).toEqual([expect.stringContaining('not UTF-8')]);
+});
 
 test('a configuration file has no numbers of base 60, as in etcd', () => {
   expect(linesOf(`--config-file ${fileWith('quota-backend-bytes: 1:30')}`)[0]).toContain('1:30');
