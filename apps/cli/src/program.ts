@@ -227,6 +227,11 @@ function addTransaction(program: Command, run: Run): void {
 
 const loadFormats = ['csv', 'tsv', 'json', 'ndjson'] as const;
 
+/** An option that is repeated makes a list with commas. */
+function joined(text: string, earlier: string | undefined): string {
+  return earlier === undefined ? text : `${earlier},${text}`;
+}
+
 function addLoad(program: Command, run: Run): void {
   writing(program.command('load'))
     .description('write the records of a file; run again after a stop, it goes on where it stopped')
@@ -234,13 +239,21 @@ function addLoad(program: Command, run: Run): void {
     .addOption(
       new Option('--format <format>', 'default: detected from the file name and the first lines').choices(loadFormats),
     )
-    .option('--key <name>', 'column or field that holds the keys; without a heading its number')
+    .option(
+      '--key <name>',
+      'column or field that holds the keys; without a heading its number; a,b gives documents a tuple',
+      joined,
+    )
+    .addOption(
+      new Option('--generate-keys', 'with --in: store whole records, each under a new UUID').conflicts(['key', 'keys']),
+    )
     .option('--value <name>', 'column or field that holds the values; other columns and fields are left out')
     .option(
       '--documents',
       'store whole records as JSON; the default with --in and --key, if they have more than a "value"',
     )
     .option('--types <list>', 'types of columns, such as zip:text,price:number; also boolean and json')
+    .option('--null <list>', 'cells that stand for a missing value in a table of documents, such as NA,n/a', joined)
     .option('--decimal-comma', 'the numbers in a table of documents are written like 3,14')
     .option('--header', 'the first line of a table names its columns')
     .option('--no-header', 'the first line of a table is a record')
@@ -259,7 +272,7 @@ function addLoad(program: Command, run: Run): void {
     )
     .option('--json-values', 'store JSON values other than strings as JSON text')
     .option('--charset <name>', charsetHelp)
-    .option('--skip-bad', 'skip malformed lines, and count them')
+    .option('--skip-bad', 'skip malformed lines, and name each')
     .option('--restart', 'begin at the first line even if an earlier load stopped midway')
     .option('--concurrency <records>', 'number of records that are written concurrently', wholeNumber(1, 16_384), 4_096)
     .action(runs(run, async () => (await import('./command/load.ts')).load, 'file'));

@@ -7,9 +7,11 @@ import { recordOfLine } from '../collection/typed-entry.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { classifyPutFailure, describeFailure } from '../failure.ts';
+import { readCheckpoint } from '../load/checkpoint.ts';
 import { CheckpointWriter } from '../load/checkpoint-writer.ts';
+import { deleteKeysBehind, newKeyPrefix, refuseSecondCopies, withGeneratedKeys } from '../load/generated-keys.ts';
 import { type InputReading, inputReading, type ReadingOptions } from '../load/input-reading.ts';
-import type { InputRecord } from '../load/input-record.ts';
+import { type InputRecord, linesText } from '../load/input-record.ts';
 import { type LoadEnd, Loader } from '../load/loader.ts';
 import { PrefixFingerprint } from '../load/prefix-fingerprint.ts';
 import { counted, grouped, shortDuration } from '../load/progress.ts';
@@ -34,8 +36,6 @@ export interface LoadArguments extends EncodingOptions, KindOptions, TextArgumen
 const checkpointPeriodMs = 1_000;
 const maxLinesAhead = 65_536;
 const maxBytesUnderWay = 64 * 1024 * 1024;
-/** Skipped lines named one by one; the others are counted. */
-const namedSkips = 20;
 
 /**
  * `load FILE`: writes the records of a file or of standard input. Run again after a Ctrl-C, a crash or a bad line, it goes
@@ -58,19 +58,28 @@ async function run(
   args: LoadArguments,
 ): Promise<ExitCode> {
   const { terminal, runtime, interrupt } = context;
-  const note = (text: string): void => display.note(text);
+  let display: ProgressDisplay | undefined;
+  const note = (text: string): void => (display === undefined ? terminal.writeError(`${text}\n`) : display.note(text));
   if (guessedTypes !== undefined && args.force !== true) await checkGuessedTypes(keys, guessedTypes, interrupt);
   const fingerprint = input.isResumable ? new PrefixFingerprint(input) : undefined;
   const target = { clusterId: keys.clusterId, collection: args.in, reading: readingOf(args, decided) };
-  const start =
-    fingerprint === undefined || args.restart === true
-      ? freshStart
-      : await findResumePoint(input, target, fingerprint, (text) => terminal.writeError(`${text}\n`));
+  const earlier = fingerprint === undefined || args.restart === true ? undefined : await readCheckpoint(input.name);
+  const resumed = earlier && fingerprint && (await findResumePoint(input, earlier, target, fingerprint, note));
+  const start = resumed ?? freshStart;
+  let keyPrefix: string | undefined;
+  if (args.generateKeys === true) {
+    const stopped = earlier?.keyPrefix;
+    if (stopped !== undefined && resumed === undefined) await refuseSecondCopies(keys, stopped, interrupt);
+    if (stopped !== undefined && resumed !== undefined) await deleteKeysBehind(keys, stopped, start.offset, interrupt);
+    keyPrefix = (resumed && stopped) ?? newKeyPrefix(runtime);
+  }
   const checkpointWriter =
     fingerprint &&
-    new CheckpointWriter(input.name, target, fingerprint, (error) =>
+    new CheckpointWriter(input.name, { ...target, keyPrefix }, fingerprint, (error) =>
       note(`this load cannot be resumed if it stops: ${describeFailure(error).message}`),
     );
+  // After a crash, nothing else would tell which keys are this load's.
+  if (keyPrefix !== undefined) await checkpointWriter?.keepFirst(start);
   const batcher = new PutBatcher((pairs) => keys.putMany(pairs), runtime.timers, defaultPutBatcherConfig);
   const writer = new RecordWriter({
     put: (key, value, expiresAt) => batcher.put(key, value, expiresAt),
@@ -80,8 +89,8 @@ async function run(
     config: defaultRecordWriterConfig,
     interrupt,
   });
-  const skips = new SkipReport(note);
-  const records = source(start, keys.limits);
+  const read = source(start, keys.limits);
+  const records = keyPrefix === undefined ? read : withGeneratedKeys(read, keyPrefix);
   let expired = 0;
   const loader = new Loader({
     records: (args.in === undefined ? rawRecords(records) : fittedRecords(context, args, keys, records))[
@@ -96,10 +105,10 @@ async function run(
     maxBytesUnderWay,
     maxLinesAhead,
     skipBad: args.skipBad === true,
-    onSkipped: (line, reason) => skips.add(line, reason),
+    onSkipped: (lines, reason) => note(`${linesText(lines)} skipped: ${reason}`),
     interrupt,
   });
-  const display = new ProgressDisplay(context, () => ({
+  display = new ProgressDisplay(context, () => ({
     records: loader.records,
     skipped: loader.skipped,
     waiting: writer.waiting,
@@ -115,7 +124,6 @@ async function run(
     checkpoints.cancel();
     display[Symbol.dispose]();
   }
-  skips.close();
   if (loader.repeatedKeys.notice !== undefined) note(loader.repeatedKeys.notice);
   if (expired > 0) note(`${counted(expired, 'record')} had expired already, so nothing is found under those keys`);
   if (end.type === 'complete') await checkpointWriter?.remove();
@@ -126,6 +134,7 @@ async function run(
     recordsBefore: start.records,
     seconds: (runtime.clock.monotonicMs() - beganMs) / 1_000,
     isResumable: checkpointWriter?.works === true,
+    keyPrefix,
   });
 }
 
@@ -139,35 +148,28 @@ async function* rawRecords(records: AsyncIterable<InputRecord>): AsyncGenerator<
 
 function readingOf(args: LoadArguments, decided: string | undefined): string {
   const { backslashes, charset, format, header, jsonValues, key, keys, quotes, separator, value, values } = args;
-  const valued = Object.entries({ format, key, value, separator, quotes, backslashes, charset, keys, values });
+  const valued = Object.entries({
+    format,
+    key,
+    value,
+    separator,
+    quotes,
+    backslashes,
+    charset,
+    keys,
+    values,
+    null: args.null,
+  });
   const encoding = encodingOf(args);
   const options = [
     ...valued.flatMap(([name, given]) => (given === undefined ? [] : [`--${name} ${JSON.stringify(given)}`])),
     ...(header === undefined ? [] : [header ? '--header' : '--no-header']),
+    ...(args.generateKeys === true ? ['--generate-keys'] : []),
     ...(jsonValues === true ? ['--json-values'] : []),
     ...(encoding === 'utf8' ? [] : [`--${encoding}`]),
     ...(decided === undefined ? [] : [decided]),
   ];
   return options.length === 0 ? 'the default options' : options.join(' ');
-}
-
-/** Names the first skipped lines and counts the others, so that a wholly bad file does not flood the terminal. */
-class SkipReport {
-  readonly #note: (text: string) => void;
-  #count = 0;
-
-  constructor(note: (text: string) => void) {
-    this.#note = note;
-  }
-
-  add(line: number, reason: string): void {
-    this.#count += 1;
-    if (this.#count <= namedSkips) this.#note(`line ${line} skipped: ${reason}`);
-  }
-
-  close(): void {
-    if (this.#count > namedSkips) this.#note(`${grouped(this.#count - namedSkips)} more lines skipped`);
-  }
 }
 
 async function report(
@@ -179,6 +181,7 @@ async function report(
     readonly recordsBefore: number;
     readonly seconds: number;
     readonly isResumable: boolean;
+    readonly keyPrefix: string | undefined;
   },
 ): Promise<ExitCode> {
   const { loader, input } = load;
@@ -186,11 +189,21 @@ async function report(
   const written = loader.records - load.recordsBefore;
   const code = exitCodeOf(end);
   if (options.json) {
-    const reason = end.type === 'malformed' ? { badLine: end.line, reason: end.reason } : {};
-    const counts = { records: written, skipped: loader.skipped, lines: line, seconds: load.seconds };
+    const reason = end.type === 'malformed' ? { badLine: end.lines.first, reason: end.reason } : {};
+    const counts = {
+      records: written,
+      earlierRecords: load.recordsBefore,
+      skipped: loader.skipped,
+      lines: line,
+      seconds: load.seconds,
+    };
     await terminal.write(`${JSON.stringify({ end: end.type, ...counts, ...reason })}\n`);
   }
-  const again = load.isResumable ? 'run the same command again to go on from there' : 'it starts over when run again';
+  const copies =
+    load.keyPrefix === undefined ? '' : `, so remove its records first with delete --prefix ${load.keyPrefix}`;
+  const again = load.isResumable
+    ? 'run the same command again to go on from there'
+    : `it starts over when run again${copies}`;
   const beyond = loader.records - loader.prefix.records;
   const later = `${grouped(beyond)} later ${beyond === 1 ? 'record' : 'records'}`;
   const also = beyond === 0 ? '' : `, and ${later} too`;
@@ -199,19 +212,21 @@ async function report(
   const upTo = line === 0 ? none : `everything up to line ${grouped(line)} is loaded${also}; ${again}`;
   const say = (text: string): void => terminal.writeError(`${text}\n`);
   if (end.type === 'complete') {
-    const skipped = loader.skipped === 0 ? '' : `, ${grouped(loader.skipped)} lines skipped`;
+    const skipped = loader.skipped === 0 ? '' : `, ${counted(loader.skipped, 'line')} skipped`;
+    const before = load.recordsBefore === 0 ? '' : `, ${grouped(loader.records)} in all runs`;
     const rate = load.seconds > 0 ? ` (${grouped(Math.round(written / load.seconds))}/s)` : '';
     const done = terminal.style('error', 'green', 'loaded');
-    if (!options.json) say(`${done} ${grouped(written)} records in ${shortDuration(load.seconds)}${rate}${skipped}`);
+    if (!options.json)
+      say(`${done} ${grouped(written)} records in ${shortDuration(load.seconds)}${rate}${before}${skipped}`);
   } else if (end.type === 'interrupted') {
     say(`stopped: ${upTo}`);
   } else if (end.type === 'malformed') {
-    say(`${terminal.style('error', 'red', 'error:')} ${input.name}, line ${end.line}: ${end.reason}`);
+    say(`${terminal.style('error', 'red', 'error:')} ${input.name}, ${linesText(end.lines)}: ${end.reason}`);
     const mend = line > 0 && load.isResumable ? ' once the line is mended' : '; mend the line';
-    say(`${upTo}${mend}, or use --skip-bad to go on past such lines`);
+    say(`${upTo}${mend}${end.isFatal ? '' : ', or use --skip-bad to go on past such lines'}`);
   } else {
     const { message } = describeFailure(end.cause);
-    say(`${terminal.style('error', 'red', 'error:')} ${input.name}, line ${end.line}: gave up: ${message}`);
+    say(`${terminal.style('error', 'red', 'error:')} ${input.name}, ${linesText(end.lines)}: gave up: ${message}`);
     say(upTo);
   }
   return code;

@@ -3,8 +3,8 @@ import type { TextOptions } from '../collection/entry-meaning.ts';
 import { entryTexts } from '../collection/entry-texts.ts';
 import { type Command, CommandError, printOk } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { tooLarge } from '../load/record-line.ts';
 import { bytesFromArgument, encodingOf, keyFromArgument } from '../text-argument.ts';
+import { tooLarge } from '../too-large.ts';
 import { withKeysToWrite } from '../with-keys.ts';
 
 interface PutArguments extends TextOptions {

@@ -1,12 +1,12 @@
 import { assert } from '@flotilla/runtime';
+import type { LineRange } from './input-record.ts';
 import type { InputPosition } from './line-reader.ts';
 
 /** The outcome of a line: its record is acknowledged, it was malformed and skipped, or it held nothing. */
 export type LineFate = 'written' | 'skipped' | 'blank';
 
-/** One line that has been begun. */
-export interface LineTicket {
-  readonly line: number;
+/** The lines of one record that has been begun. */
+export interface LineTicket extends LineRange {
   readonly endOffset: number;
   fate: LineFate | undefined;
 }
@@ -14,6 +14,7 @@ export interface LineTicket {
 /** How far an input has been dealt with, and what was found on the way. */
 export interface PrefixState extends InputPosition {
   readonly records: number;
+  /** Lines, of which a record may have several. */
   readonly skipped: number;
 }
 
@@ -43,22 +44,22 @@ export class AcknowledgedPrefix {
     return this.#open.length - this.#front;
   }
 
-  /** Begins the record that ends in `line` and at `endOffset`. */
-  begin(line: number, endOffset: number): LineTicket {
-    const ticket: LineTicket = { line, endOffset, fate: undefined };
+  /** Begins the record that ends in the line `last` and at `endOffset`. */
+  begin(last: number, endOffset: number, first = last): LineTicket {
+    const ticket: LineTicket = { first, last, endOffset, fate: undefined };
     this.#open.push(ticket);
     return ticket;
   }
 
   settle(ticket: LineTicket, fate: LineFate): void {
-    assert(ticket.fate === undefined, 'a line was settled twice', { line: ticket.line });
+    assert(ticket.fate === undefined, 'a line was settled twice', { line: ticket.last });
     ticket.fate = fate;
     let { line, offset, records, skipped } = this.#state;
     for (let next = this.#open[this.#front]; next?.fate !== undefined; next = this.#open[this.#front]) {
-      line = next.line;
+      line = next.last;
       offset = next.endOffset;
       if (next.fate === 'written') records += 1;
-      if (next.fate === 'skipped') skipped += 1;
+      if (next.fate === 'skipped') skipped += next.last - next.first + 1;
       this.#front += 1;
     }
     this.#state = { line, offset, records, skipped };

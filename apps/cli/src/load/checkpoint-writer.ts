@@ -29,6 +29,12 @@ export class CheckpointWriter {
     if (!this.#isBusy && !this.#hasFailed) this.#start(state);
   }
 
+  /** Records `state` before anything is written, and waits for it. */
+  async keepFirst(state: PrefixState): Promise<void> {
+    this.#start(state);
+    await this.#writing;
+  }
+
   /** Records `state` for sure, and waits for it. */
   async keepLast(state: PrefixState): Promise<void> {
     await this.#writing;

@@ -8,6 +8,8 @@ export interface LoadTarget {
   readonly collection?: string | undefined;
   /** The options that decide which records the lines give, in words for the user. The checkpoints of releases up to 0.4 lack them. */
   readonly reading?: string | undefined;
+  /** What the keys of `--generate-keys` begin with. */
+  readonly keyPrefix?: string | undefined;
 }
 
 /** How far a file has been loaded into a cluster: everything before `offset` is acknowledged. */
@@ -64,6 +66,7 @@ function isCheckpoint(value: unknown): value is LoadCheckpoint {
   return (
     fields['version'] === 1 &&
     typeof fields['fingerprint'] === 'string' &&
+    (fields['keyPrefix'] === undefined || /^[\da-f-]{24}$/.test(String(fields['keyPrefix']))) &&
     counts.every((name) => Number.isSafeInteger(fields[name]) && (fields[name] as number) >= 0)
   );
 }

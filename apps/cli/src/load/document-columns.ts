@@ -1,6 +1,8 @@
+import { collectionLimits } from '../collection-limits.ts';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import {
+  type Ambiguity,
   ColumnSurvey,
   type ColumnType,
   cellJson,
@@ -12,17 +14,16 @@ import {
 import { copyNull, textOfCopyCell } from './copy-text.ts';
 import { mongoKeyField, objectIdOfCell } from './extended-json.ts';
 import { columnOfField, membersOfCells, namesOfColumn, overlapOf, type PlacedCell } from './nested-columns.ts';
-import { backslashDoubt, documentRecord, malformed, type RecordLine } from './record-line.ts';
-import { notUtf8 } from './table-records.ts';
+import { backslashDoubt, documentRecord, malformed, type RecordLine, withinLimits } from './record-line.ts';
 import type { TableShape } from './table-shape.ts';
 
 /** The user's options for the cells of documents. */
 export interface ColumnOptions {
-  /** The field that holds a document's key. The heading may spell its column in another case. */
-  readonly key?: string | undefined;
   /** Such as `zip:text,price:number`. */
   readonly types?: string | undefined;
   readonly decimalComma?: boolean | undefined;
+  /** The spellings of a missing value, such as `NA,n/a`. */
+  readonly null?: string | undefined;
 }
 
 /** How a table writes an empty text, an absent field and special characters. */
@@ -35,6 +36,8 @@ export interface CellStyle {
 
 interface Column {
   readonly name: string;
+  /** Of several columns without a name, only the first can have a field. */
+  readonly hasField: boolean;
   /** The names on the way to the column's field. */
   readonly names: readonly string[];
   /** The type that the heading or the user has given. */
@@ -50,26 +53,31 @@ const typeOf = ({ type, survey }: Column): ColumnType => type ?? survey.type;
 /** Makes documents of the rows of a table. All rows are surveyed before the first is converted. */
 export class DocumentColumns {
   readonly #columns: readonly Column[];
-  readonly #key: Column;
+  readonly #keys: readonly Column[];
+  readonly #nulls: ReadonlySet<string>;
   readonly #style: NumberStyle & CellStyle;
   readonly #hasObjectIds: boolean;
-  /** A `\N` that the file's beginning did not show changes what its empty cells and its quotes mean. */
-  #hasUnforeseenNull = false;
 
   /** @throws {CommandError} for a heading that cannot name fields, and for types that do not fit it. */
-  constructor(file: string, table: TableShape, { key, types, decimalComma }: ColumnOptions, style: CellStyle) {
+  constructor(file: string, table: TableShape, { types, decimalComma, null: nulls }: ColumnOptions, style: CellStyle) {
     this.#style = { ...style, separator: table.separator, decimalComma };
-    this.#columns = (table.heading ?? []).map((cell, at) => {
-      const { name: own, type } = typedName(cell);
-      const name = at === table.key && key !== undefined && own !== columnOfField(key) ? key : own;
-      return { name, names: namesOfColumn(name), type, survey: new ColumnSurvey(this.#style) };
+    this.#nulls = new Set(nulls?.split(',').map((spelling) => spelling.trim()));
+    const heading = (table.heading ?? []).map(typedName);
+    const firstUnnamed = heading.findIndex(({ name }) => name === '');
+    this.#columns = heading.map(({ name: own, type }, at) => {
+      // The heading may spell a key's column in another case.
+      const key = table.keyColumns?.get(at);
+      const name = key !== undefined && own !== columnOfField(key) ? key : own;
+      const hasField = own !== '' || at === firstUnnamed;
+      return { name, hasField, names: namesOfColumn(name), type, survey: new ColumnSurvey(this.#style) };
     });
-    this.#key = this.#columns[table.key]!;
-    this.#key.isAssumed = this.#key.type === undefined;
-    this.#key.type ??= 'text';
-    const names = this.#columns.map(({ name }) => name).filter((name) => name !== '');
-    if (names.some((name) => name.includes('\ufffd')))
-      throw new CommandError(`the heading of ${file} is ${notUtf8}`, exitCode.badData);
+    this.#keys = [...(table.keyColumns?.keys() ?? [])].map((at) => this.#columns[at]!);
+    const [key, second] = this.#keys;
+    if (key !== undefined && second === undefined) {
+      key.isAssumed = key.type === undefined;
+      key.type ??= 'text';
+    }
+    const names = this.#columns.filter(({ hasField }) => hasField).map(({ name }) => name);
     const [outer, inner] = overlapOf(names) ?? [];
     if (outer !== undefined && inner !== undefined) {
       const columns = outer === inner ? shown(outer) : `for one field, ${shown(outer)} and ${shown(inner)}`;
@@ -94,17 +102,25 @@ export class DocumentColumns {
     return this.#columns.some(({ type }) => type === undefined);
   }
 
-  survey(row: readonly string[]): void {
+  /** Counts the cells of a row, unless it is a bad line whatever types its columns get. Returns why it is one. */
+  survey(row: readonly string[], isQuoted: (column: number) => boolean, line: number): RecordLine {
+    const record = withinLimits(
+      this.#recordOf(row, isQuoted, ({ type }) => type ?? 'text'),
+      collectionLimits,
+    );
+    if (record.type !== 'record') return record;
     for (const [at, { type, survey }] of this.#columns.entries()) {
       const cell = row[at] ?? '';
-      this.#hasUnforeseenNull ||= cell === copyNull && this.#style.backslashes === undefined;
-      if (type === undefined && (cell !== copyNull || this.#style.backslashes === 'keep')) survey.add(cell);
+      const isNull = this.#nulls.has(cell.trim()) || (cell === copyNull && this.#style.backslashes !== 'keep');
+      if (type === undefined && !isNull) survey.add(cell, line);
     }
+    return record;
   }
 
   /** The columns with their types, as `--types` takes them. */
   get types(): string {
-    return this.#columns.flatMap((column) => (column.name === '' ? [] : `${column.name}:${typeOf(column)}`)).join(',');
+    const used = this.#columns.filter(({ name, survey, type }) => name !== '' || type !== undefined || !survey.isEmpty);
+    return used.map((column) => `${column.name}:${typeOf(column)}`).join(',');
   }
 
   /** By field, the types that neither the heading nor the user has given. */
@@ -115,34 +131,66 @@ export class DocumentColumns {
 
   /** @throws {CommandError} if the surveyed cells can be read in two ways. */
   refuseAmbiguity(file: string): void {
-    if (this.#hasUnforeseenNull) throw new CommandError(`${file} has a cell \\N: ${backslashDoubt}`, exitCode.badData);
-    for (const { name, survey } of this.#columns) {
-      if (survey.ambiguity === undefined) continue;
-      throw new CommandError(`the column ${shown(name)} of ${file} ${survey.ambiguity}`, exitCode.badData, {
-        hint: `--types ${name}:text or --types ${name}:${survey.type} decides`,
-      });
-    }
+    const open = this.#columns.flatMap(({ name, survey: { ambiguity } }) =>
+      ambiguity ? [{ name, ...ambiguity }] : [],
+    );
+    if (open.length === 0) return;
+    const reasons = open.map(({ name, reason }) => `the column ${shown(name)} of ${file} ${reason}`);
+    const types = (type?: ColumnType) =>
+      `--types ${open.map((column) => `${column.name}:${type ?? column.type}`).join()}`;
+    const ways = new Set([
+      ...open.flatMap((column) => this.#adviceFor(column)),
+      `${types('text')} or ${types()} decides`,
+    ]);
+    throw new CommandError(reasons.join('; '), exitCode.badData, { hint: [...ways].join('; ') });
+  }
+
+  #adviceFor({ cell }: Ambiguity): string[] {
+    if (cell === undefined) return [];
+    if (this.#isDecimalComma(cell))
+      return [`--decimal-comma reads ${cell} as ${cell.replace(',', '.')}; separators of thousands have to be removed`];
+    return /^(?!#).*(?:\p{N}|,)/su.test(cell)
+      ? []
+      : [`--null ${/^\w[\w/]*$/.test(cell) ? cell : `'${cell.slice(0, 40)}'`} names a missing value`];
+  }
+
+  #isDecimalComma(cell: string): boolean {
+    return this.#style.decimalComma !== true && /^-?\d+,\d+$/.test(cell);
   }
 
   /** Says why columns that look like numbers are none. */
   get doubts(): string[] {
     return this.#columns.flatMap(({ name, survey: { doubtfulCell: cell } }) => {
       if (cell === undefined) return [];
-      const isComma = this.#style.decimalComma !== true && /^-?\d+,\d+$/.test(cell);
+      const isComma = this.#isDecimalComma(cell);
       return `column ${shown(name)} stays text because of ${shown(cell)}${isComma ? '; --decimal-comma reads that as a fraction' : ''}`;
     });
   }
 
   recordOf(row: readonly string[], isQuoted: (column: number) => boolean): RecordLine {
+    return this.#recordOf(row, isQuoted, typeOf);
+  }
+
+  #recordOf(
+    row: readonly string[],
+    isQuoted: (column: number) => boolean,
+    typeFor: (column: Column) => ColumnType,
+  ): RecordLine {
     const cells: PlacedCell[] = [];
-    let key: string | undefined;
+    const keyFields: (string | undefined)[] = this.#keys.map(() => undefined);
     for (const [at, column] of this.#columns.entries()) {
+      const type = typeFor(column);
+      // R writes the text "NA" in quotes, and a missing value without.
+      if (this.#nulls.has((row[at] ?? '').trim()) && !(type === 'text' && isQuoted(at))) continue;
       const cell = this.#textOf(row[at] ?? '');
       if (typeof cell === 'object') return cell;
-      if (cell === undefined || (cell.trim() === '' && !this.#isBlankText(cell, column, isQuoted(at)))) continue;
-      if (cell.includes('\ufffd')) return malformed(notUtf8);
-      if (column.name === '') return malformed(`column ${at + 1} holds ${shown(cell)}, but has no name in the heading`);
-      const type = typeOf(column);
+      if (
+        cell === undefined ||
+        (cell.trim() === '' && !(type === 'text' && this.#isBlankText(cell, column, () => isQuoted(at))))
+      )
+        continue;
+      if (!column.hasField)
+        return malformed(`column ${at + 1} holds ${shown(cell)}, but is a second one without a name in the heading`);
       const json = cellJson(cell, type, this.#style);
       // Beyond the preview of a stream, a column of numbers may yet bring `007`.
       const isUnforeseen = column.type === undefined && type === 'number' && !isPlainNumber(cell.trim(), this.#style);
@@ -150,9 +198,13 @@ export class DocumentColumns {
         return malformed(`${shown(cell)} does not fit the column ${column.name}:${type}; --types chooses another type`);
       }
       cells.push([column.names, json]);
-      if (column === this.#key) key = json;
+      if (this.#keys.includes(column)) keyFields[this.#keys.indexOf(column)] = json;
     }
-    return documentRecord(membersOfCells(cells), this.#key.name, key);
+    return documentRecord(
+      membersOfCells(cells),
+      this.#keys.map(({ name }) => name),
+      keyFields,
+    );
   }
 
   /** The text of a cell, `undefined` for NULL, or the line's refusal. */
@@ -167,10 +219,10 @@ export class DocumentColumns {
     );
   }
 
-  /** Whether a blank cell stands for a text, and not for an absent field. */
-  #isBlankText(cell: string, column: Column, isQuoted: boolean): boolean {
+  /** Whether a blank cell in a column of text stands for a text, and not for an absent field. */
+  #isBlankText(cell: string, column: Column, isQuoted: () => boolean): boolean {
     const { backslashes, quotesAll } = this.#style;
-    const isWritten = backslashes === 'escapes' || (cell === '' ? !quotesAll && isQuoted : !column.survey.isEmpty);
-    return isWritten && typeOf(column) === 'text' && column.name !== '' && column !== this.#key;
+    if (column.name === '' || this.#keys.includes(column)) return false;
+    return backslashes === 'escapes' || (cell === '' ? !quotesAll && isQuoted() : !column.survey.isEmpty);
   }
 }

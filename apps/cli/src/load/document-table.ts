@@ -5,8 +5,9 @@ import { ColumnSurvey, type ColumnType, formulaGuard, typedName } from './column
 import { objectIdOfCell } from './extended-json.ts';
 import { type Members, stringOf } from './json-members.ts';
 import { columnOfField } from './nested-columns.ts';
+import { field } from './table-records.ts';
 import { plainName } from './table-shape.ts';
-import { field, hasLostCharacters, isFormula } from './table-writer.ts';
+import { hasLostCharacters, isFormula } from './table-writer.ts';
 
 interface Column {
   /** The simplest type that holds all values so far. */
@@ -28,7 +29,8 @@ export class DocumentTable {
   constructor(keyName: string, separator: ',' | '\t') {
     this.#keyName = keyName;
     this.#separator = separator;
-    this.#addColumn(keyName);
+    // The fields of a tuple get their columns as all others do.
+    if (!keyName.includes(',')) this.#addColumn(keyName);
   }
 
   /** @throws {CommandError} for a field that can have no column. */
@@ -69,7 +71,7 @@ export class DocumentTable {
   }
 
   #addColumn(name: string): Column {
-    if (typeOf(JSON.stringify(name)) !== 'text' || name !== name.trim() || /[\r\n]/.test(name)) {
+    if ((name !== '' && typeOf(JSON.stringify(name)) !== 'text') || name !== name.trim() || /[\r\n]/.test(name)) {
       throw new CommandError(`the field ${JSON.stringify(name)} cannot name a column`, exitCode.badData, advice);
     }
     if (this.#columns.size === maxColumns) {
@@ -98,7 +100,7 @@ function commonType(one: ColumnType, other: ColumnType): ColumnType {
 
 function cellOf(json: string, type: ColumnType | undefined): string {
   if (type === 'json') {
-    return json.replace(/[\u007f\ufeff\ufffd]/g, (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`);
+    return json.replace(/[\u007f\ufeff]/g, (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`);
   }
   const text = stringOf(json) ?? json;
   return type === 'guarded' && (isFormula(text) || text.startsWith(formulaGuard)) ? formulaGuard + text : text;

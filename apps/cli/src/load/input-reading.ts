@@ -6,9 +6,12 @@ import { backslashesOfSample } from './copy-text.ts';
 import { type ColumnOptions, DocumentColumns } from './document-columns.ts';
 import { mongoKeyField } from './extended-json.ts';
 import { InputPreview } from './input-preview.ts';
+import { linesText } from './input-record.ts';
 import { membersOf, stringOf } from './json-members.ts';
+import { backslashDoubt } from './record-line.ts';
 import { detectFormat, type RecordSource, recordSource, type SourceOptions, tableSource } from './record-source.ts';
 import { freshStart } from './resume-point.ts';
+import { quotesDoubt } from './table-records.ts';
 import { hasOnlyPairColumns, tableShape } from './table-shape.ts';
 import type { TextInput } from './text-input.ts';
 import { tabbed } from './tsv-form.ts';
@@ -17,6 +20,8 @@ import { tabbed } from './tsv-form.ts';
 export interface ReadingOptions extends SourceOptions, ColumnOptions {
   /** The name of the collection. */
   readonly in?: string | undefined;
+  /** Stores documents whose keys are not in the input. */
+  readonly generateKeys?: boolean | undefined;
   /** Goes on past lines that are no records. */
   readonly skipBad?: boolean | undefined;
 }
@@ -48,13 +53,14 @@ export async function inputReading(
   interrupt: AbortSignal,
 ): Promise<InputReading> {
   const withId = { ...given, key: given.key ?? mongoKeyField };
-  const options = allowsDocuments(withId) && beginsWithId.test(text.sample.toString()) ? withId : given;
-  const hasColumnOptions = options.types !== undefined || options.decimalComma === true;
-  const isAsked = options.documents === true || hasColumnOptions;
+  const isOfMongo = given.generateKeys !== true && allowsDocuments(withId) && beginsWithId.test(text.sample.toString());
+  const options = isOfMongo ? withId : given;
+  const hasColumnOptions = options.types !== undefined || options.decimalComma === true || options.null !== undefined;
+  const isAsked = options.documents === true || options.generateKeys === true || hasColumnOptions;
   if (!allowsDocuments(options)) {
     if (!isAsked) return { source: recordSource(text, options, note) };
     throw new CommandError(
-      'documents need --in and --key, and exclude --value, --no-header, --hex and --base64',
+      'documents need --in with --key or --generate-keys, and exclude --value, --no-header, --hex and --base64',
       exitCode.usage,
     );
   }
@@ -71,7 +77,10 @@ export async function inputReading(
     return tableDocuments(preview, { ...layout, backslashes }, note);
   }
   if (hasColumnOptions)
-    throw new CommandError('--types and --decimal-comma are for tables; JSON has its own types', exitCode.usage);
+    throw new CommandError(
+      '--types, --null and --decimal-comma are for tables; JSON has its own types',
+      exitCode.usage,
+    );
   if (!isAsked && options.jsonValues === true) return { source: recordSource(text, options, note) };
   // A file of one line is detected as an object of pairs.
   const isLine = membersOf(sample.trimStart().split(/[\r\n]/, 1)[0] ?? '') !== undefined;
@@ -86,10 +95,9 @@ export async function inputReading(
   return { source: sourceOf(preview.input), decided: '--documents' };
 }
 
-function allowsDocuments({ in: collection, key, value, header, encoding }: ReadingOptions): boolean {
-  return (
-    collection !== undefined && key !== undefined && value === undefined && header !== false && encoding === 'utf8'
-  );
+function allowsDocuments({ in: collection, key, generateKeys, value, header, encoding }: ReadingOptions): boolean {
+  const hasKeys = key !== undefined || generateKeys === true;
+  return collection !== undefined && hasKeys && value === undefined && header !== false && encoding === 'utf8';
 }
 
 /** Whether each document is a key with a text `value`. `export --key` writes such documents, and other programs such pairs. */
@@ -117,15 +125,22 @@ async function tableDocuments(preview: InputPreview, options: ReadingOptions, no
   const { backslashes, quotes } = options;
   const text = sample.toString();
   const keepsQuotes = options.separator === '\t' && (quotes === 'keep' || (backslashes === 'escapes' && !quotes));
-  const table = tableShape(text, name, { ...options, keepsQuotes, documents: true });
+  const shape = tableShape(text, name, { ...options, keepsQuotes, documents: true });
+  // Where psql may have written the file, even quotes that a spreadsheet would need may be those of the text.
+  const table = shape.doubtedQuotes && backslashes === undefined ? { ...shape, doubtedQuotes: 'all' as const } : shape;
   const quotesAll = /^\ufeff?\s*".*"\s*$/.test(text.split(/\r\n|\r|\n/)[table.linesBefore - 1] ?? '');
   const columns = new DocumentColumns(name, table, options, { backslashes, quotesAll });
   if (columns.needsSurvey) {
-    const survey = (row: readonly string[]) => {
-      columns.survey(row);
-      return { type: 'blank' } as const;
-    };
-    await preview.scan((input) => tableSource(input, table, survey)(freshStart, collectionLimits));
+    // The answer to such a doubt changes what the other rows mean, so none of them is written.
+    const doubted = await preview.scan(
+      (input) => tableSource(input, table, (...row) => columns.survey(...row))(freshStart, collectionLimits),
+      ({ content }) =>
+        content.type === 'malformed' && (content.isFatal ?? [backslashDoubt, quotesDoubt].includes(content.reason)),
+    );
+    if (doubted?.content.type === 'malformed') {
+      const lines = linesText({ first: doubted.firstLine ?? doubted.number, last: doubted.number });
+      throw new CommandError(`${name}, ${lines}: ${doubted.content.reason}`, exitCode.badData);
+    }
     columns.refuseAmbiguity(name);
     note(`the columns are read as ${columns.types} (--types chooses others)`);
     for (const doubt of columns.doubts) note(doubt);

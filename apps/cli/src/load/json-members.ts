@@ -62,11 +62,6 @@ export function stringOf(json: string): string | undefined {
   return json.startsWith('"') ? (JSON.parse(json) as string) : undefined;
 }
 
-/** The key that a field stands for: its text, or the digits of a whole number. */
-export function keyOf(json: string): string | undefined {
-  return /^-?\d+$/.test(json) ? json : stringOf(json);
-}
-
 function isJson(text: string): boolean {
   try {
     JSON.parse(text);

@@ -1,7 +1,9 @@
-import { isBuiltInError } from '@flotilla/runtime';
+import { isBuiltInError, utf8TextOf } from '@flotilla/runtime';
+import { keyNamesOf } from './document-key.ts';
 import { expiryField } from './expiry-field.ts';
 import type { InputRecord } from './input-record.ts';
 import {
+  fatal,
   foreign,
   fromTexts,
   jsonValueText,
@@ -18,7 +20,7 @@ import {
  */
 
 const [quote, backslash, comma, colon, newline] = [0x22, 0x5c, 0x2c, 0x3a, 0x0a];
-const brace = 0x7b;
+const [brace, space] = [0x7b, 0x20];
 const openers = new Set([0x5b, brace]);
 const closers = new Set([0x5d, 0x7d]);
 const spaces = new Set([0x20, 0x09, 0x0a, 0x0d]);
@@ -44,6 +46,9 @@ const lookAheadBytes = 1024 * 1024;
 class JsonCutter {
   line = 1;
   offset = 0;
+  /** The lines of the first and the last byte of the piece that are no white space. */
+  firstLine: number | undefined;
+  lastLine: number | undefined;
   /** Open brackets and braces; 1 between the records. */
   #depth = 0;
   #isString = false;
@@ -80,6 +85,11 @@ class JsonCutter {
         begin = this.#isSequence ? position : position + 1;
       }
       this.#follow(byte);
+      const isOutside = !this.#isSequence && (depth === 0 || (isBetween && (byte === comma || this.isOver)));
+      if (!isOutside && byte > space) {
+        this.firstLine ??= this.line;
+        this.lastLine = this.line;
+      }
       if (this.#isSequence && this.isOver) {
         yield this.#cut(chunk.subarray(begin, position + 1));
       } else if (isBetween && (byte === comma || this.isOver)) {
@@ -136,7 +146,7 @@ class JsonCutter {
   }
 }
 
-/** Reads the records of an input from its start. A JSON syntax error ends the reading as a malformed record. */
+/** Reads the records of an input from its start. An error outside of a record is fatal, since nothing tells where the next one begins. */
 export async function* readJsonDocument(
   chunks: AsyncIterable<Uint8Array>,
   shape: RecordShape,
@@ -146,7 +156,12 @@ export async function* readJsonDocument(
   const seen: Uint8Array[] = [];
   const isSequence = await beginsWithRecord(keeping(rest, seen), shape, maxRecordBytes);
   const cutter = new JsonCutter(maxRecordBytes, isSequence);
-  const record = (content: RecordLine): InputRecord => ({ number: cutter.line, endOffset: cutter.offset, content });
+  const record = (content: RecordLine): InputRecord => {
+    const { line, firstLine = line, lastLine = line, offset } = cutter;
+    cutter.firstLine = undefined;
+    cutter.lastLine = undefined;
+    return { number: lastLine, firstLine, endOffset: offset, content };
+  };
   try {
     for await (const chunk of replaying(seen, rest)) {
       for (const piece of cutter.take(chunk)) {
@@ -161,10 +176,10 @@ export async function* readJsonDocument(
     }
   } catch (error) {
     if (!isBuiltInError(error, 'SyntaxError')) throw error;
-    yield record(malformed(`not valid JSON: ${error.message}`));
+    yield record(fatal(`not valid JSON: ${error.message}`));
     return;
   }
-  if (!cutter.isOver) yield record(malformed('not valid JSON: the document ends too early'));
+  if (!cutter.isOver) yield record(fatal('not valid JSON: the document ends too early'));
 }
 
 /** The chunks of `source`, which stays open. Each is added to `seen`. */
@@ -239,7 +254,7 @@ class FirstObject {
       /^\s*("(?:[^"\\]|\\.)*")\s*:\s*(.)/.exec(member.toString('utf8', 0, 1_024)) ?? [];
     const name = JSON.parse(quoted) as string;
     this.hasOnlyRecordFields &&= recordFields.has(name);
-    this.#hasKey ||= name === (this.#shape.key ?? 'key');
+    this.#hasKey ||= keyNamesOf(this.#shape.key ?? 'key', (whole) => whole === name).includes(name);
     this.#hasValue ||= name === 'value' || name === 'document' || name === 'bytes';
     this.#isTyped ||= (name === 'key' || name === 'document') && beginning !== '"' && this.#shape.jsonValues !== true;
   }
@@ -251,9 +266,10 @@ function memberContent(piece: Buffer, colonAt: number | undefined, shape: Record
     return malformed(`documents must stand in an array, or one on each line. ${wrappedArrayHint}`);
   let name: unknown;
   let value: unknown;
-  const source = piece.subarray((colonAt ?? 0) + 1).toString();
+  const [quoted, source] = [piece.subarray(0, colonAt), piece.subarray((colonAt ?? 0) + 1)].map(utf8TextOf);
+  if (quoted === undefined || source === undefined) return malformed('not valid UTF-8');
   try {
-    name = JSON.parse(piece.subarray(0, colonAt).toString());
+    name = JSON.parse(quoted);
     value = JSON.parse(source);
   } catch {
     return malformed('not valid JSON');

@@ -27,6 +27,15 @@ export function lineEndOf(sample: Uint8Array): number {
   return !sample.includes(newline) && sample.includes(carriageReturn) ? carriageReturn : newline;
 }
 
+/** Counts line ends of any kind. A carriage return and a newline are one. */
+export function lineEndsIn(bytes: Uint8Array): number {
+  let count = 0;
+  for (let at = 0; at < bytes.length; at += 1) {
+    if (bytes[at] === newline || (bytes[at] === carriageReturn && bytes[at + 1] !== newline)) count += 1;
+  }
+  return count;
+}
+
 /**
  * Splits chunks, of which the first begins at `start`, into lines, which end in `lineEnd`, or in a carriage return and a newline. A last
  * line without line end counts. A byte order mark at the start of a line does not: `cat` leaves them where files were put together.

@@ -2,7 +2,7 @@ import { addAbortListener } from 'node:events';
 import { keyText } from '@flotilla/region';
 import type { StoredEntry } from '../stored-entry.ts';
 import { AcknowledgedPrefix, type LineTicket, type PrefixState } from './acknowledged-prefix.ts';
-import type { InputRecord } from './input-record.ts';
+import type { InputRecord, LineRange } from './input-record.ts';
 import { RepeatedKeys } from './repeated-keys.ts';
 import { Slots } from './slots.ts';
 
@@ -16,8 +16,8 @@ export type WriteOutcome =
 export type LoadEnd =
   | { readonly type: 'complete' }
   | { readonly type: 'interrupted' }
-  | { readonly type: 'malformed'; readonly line: number; readonly reason: string }
-  | { readonly type: 'gaveUp'; readonly line: number; readonly cause: unknown };
+  | { readonly type: 'malformed'; readonly lines: LineRange; readonly reason: string; readonly isFatal: boolean }
+  | { readonly type: 'gaveUp'; readonly lines: LineRange; readonly cause: unknown };
 
 /** The input, dependencies and limits of a load. */
 export interface LoadPlan {
@@ -34,7 +34,7 @@ export interface LoadPlan {
   readonly maxLinesAhead: number;
   /** Goes on past lines that are no records. */
   readonly skipBad: boolean;
-  readonly onSkipped: (line: number, reason: string) => void;
+  readonly onSkipped: (lines: LineRange, reason: string) => void;
   /** Ends the load early: no further write starts, and pending writes are awaited. */
   readonly interrupt: AbortSignal;
 }
@@ -105,12 +105,12 @@ export class Loader {
     });
   }
 
-  async #begin({ number, endOffset, content: parsed }: InputRecord): Promise<void> {
-    const ticket = this.#prefix.begin(number, endOffset);
+  async #begin({ number, firstLine, endOffset, content: parsed }: InputRecord): Promise<void> {
+    const ticket = this.#prefix.begin(number, endOffset, firstLine);
     if (parsed.type === 'blank') {
       this.#prefix.settle(ticket, 'blank');
     } else if (parsed.type === 'malformed') {
-      this.#reject(ticket, parsed.reason);
+      this.#reject(ticket, parsed.reason, parsed.isFatal);
     } else {
       const name = keyText(parsed.key);
       const earlier = this.#keysInFlight.get(name);
@@ -129,28 +129,28 @@ export class Loader {
       this.#keysInFlight.delete(name);
       if (outcome.type === 'written') {
         this.#records += 1;
-        this.repeatedKeys.note(name, ticket.line);
+        this.repeatedKeys.note(name, ticket.first);
         this.#prefix.settle(ticket, 'written');
       } else if (outcome.type === 'refused') {
         this.#reject(ticket, outcome.reason);
       } else if (this.#plan.interrupt.aborted) {
         this.#stop({ type: 'interrupted' });
       } else {
-        this.#stop({ type: 'gaveUp', line: ticket.line, cause: outcome.cause });
+        this.#stop({ type: 'gaveUp', lines: ticket, cause: outcome.cause });
       }
       this.#slots.free(key.length + value.length);
     });
     this.#keysInFlight.set(name, writing);
   }
 
-  #reject(ticket: LineTicket, reason: string): void {
-    if (!this.#plan.skipBad) {
-      this.#stop({ type: 'malformed', line: ticket.line, reason });
+  #reject(ticket: LineTicket, reason: string, isFatal = false): void {
+    if (!this.#plan.skipBad || isFatal) {
+      this.#stop({ type: 'malformed', lines: ticket, reason, isFatal });
       return;
     }
-    this.#skipped += 1;
+    this.#skipped += ticket.last - ticket.first + 1;
     this.#prefix.settle(ticket, 'skipped');
-    this.#plan.onSkipped(ticket.line, reason);
+    this.#plan.onSkipped(ticket, reason);
   }
 
   /** Stops the load. Only the first reason is kept, since later failures follow from it. */

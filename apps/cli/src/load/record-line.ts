@@ -1,10 +1,12 @@
 import { utf8TextOf } from '@flotilla/runtime';
 import type { StoredEntry } from '../stored-entry.ts';
 import { bytesFromText, describeEncoding, type TextEncoding } from '../text-encoding.ts';
+import { tooLarge } from '../too-large.ts';
 import { unescapeTsvField } from '../tsv-field.ts';
+import { keyNamesOf, keyOf, tupleKeyOf } from './document-key.ts';
 import { documentExpiryField, expiryField, expiryOf } from './expiry-field.ts';
 import { mongoKeyField, withoutExtendedJson } from './extended-json.ts';
-import { keyOf, type Members, membersOf, objectText } from './json-members.ts';
+import { type Members, membersOf, objectText } from './json-members.ts';
 
 /** The formats that `load` reads line by line. */
 export type LineFormat = 'ndjson' | 'tsv';
@@ -16,7 +18,7 @@ export interface RecordShape {
   /** Names of the fields that hold key and value. Other fields are passed over only if `value` is given. */
   readonly key?: string | undefined;
   readonly value?: string | undefined;
-  /** Stores whole records as JSON, each under its field `key`. */
+  /** Stores whole records as JSON, each under the fields that `key` names. Without `key`, their keys are left empty. */
   readonly documents?: boolean | undefined;
   /** Takes values of JSON that are no strings, as their text. */
   readonly jsonValues?: boolean | undefined;
@@ -24,7 +26,7 @@ export interface RecordShape {
   readonly quotes?: 'keep' | 'remove' | undefined;
   /** Whether a backslash in a line of TSV begins an escape; unless given, a line with one is refused. */
   readonly backslashes?: 'keep' | 'escapes' | undefined;
-  /** Reads the objects that have tuples or documents, and gives `undefined` for others. `put` shares this file, and must not load their formats. */
+  /** Reads the objects that have tuples or documents, and gives `undefined` for others. */
   readonly typedRecord?: (fields: Readonly<Record<string, unknown>>, source: string) => RecordLine | undefined;
 }
 
@@ -50,7 +52,12 @@ export type RecordLine =
       readonly hasManyDigits?: boolean;
     })
   | { readonly type: 'blank' }
-  | { readonly type: 'malformed'; readonly reason: string };
+  | {
+      readonly type: 'malformed';
+      readonly reason: string;
+      /** Whether the rest of the input cannot be read without this line, so that it cannot be skipped. */
+      readonly isFatal?: boolean;
+    };
 
 /** Reads one line as a record of `format`; `limits` are checked here so that nothing is sent that would be refused. */
 export function parseRecordLine(
@@ -78,14 +85,14 @@ export function isBlankLine(line: Uint8Array): boolean {
   return line.every((byte) => byte === 0x20);
 }
 
-/** How a key or value over its limit is reported everywhere. */
-export function tooLarge(field: 'key' | 'value', length: number, limit: number): string {
-  return `${field} has ${length} bytes; the limit is ${limit}`;
-}
-
 /** A record that is none, and why. */
 export function malformed(reason: string): RecordLine {
   return { type: 'malformed', reason };
+}
+
+/** A malformed line that `isFatal`. */
+export function fatal(reason: string): RecordLine {
+  return { type: 'malformed', reason, isFatal: true };
 }
 
 /** Marks a record as `isForeign`. */
@@ -114,7 +121,11 @@ export function parseJsonRecord(json: Uint8Array, shape: RecordShape): RecordLin
   const text = utf8TextOf(json);
   if (text === undefined) return malformed('not valid UTF-8');
   const members = shape.documents === true ? membersOf(text) : undefined;
-  if (members !== undefined) return documentRecord(members, shape.key ?? 'key');
+  if (members !== undefined)
+    return documentRecord(
+      members,
+      keyNamesOf(shape.key, (name) => members.has(name)),
+    );
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
@@ -131,24 +142,41 @@ export function parseJsonRecord(json: Uint8Array, shape: RecordShape): RecordLin
 /** For a file such as `{"items":[…]}`, as many web services answer. */
 export const wrappedArrayHint = 'If the documents are in an array inside this object, load that array alone';
 
-const isKeyMark = /^\{"\$(?:oid":"\w+"|number(?:Int|Long)":"-?(?:0|[1-9]\d*)"|binary":\{[^{}]*\})\}$/;
+const isKeyMark =
+  /^\{"\$(?:oid":"\w+"|number(?:Int|Long|Double|Decimal)":"-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?"|binary":\{[^{}]*\})\}$/;
 
-/** A whole document under the key that one of its fields has. */
-export function documentRecord(members: Members, keyName: string, field = members.get(keyName)): RecordLine {
-  const name = JSON.stringify(keyName);
-  if (field === undefined) {
+/** A whole document under the key that some of its fields make. */
+export function documentRecord(
+  members: Members,
+  keyNames: readonly string[],
+  keyFields = keyNames.map((name) => members.get(name)),
+): RecordLine {
+  if (!keyFields.every((field) => field !== undefined)) {
+    const name = JSON.stringify(keyNames[keyFields.indexOf(undefined)]);
     const fields = JSON.stringify([...members.keys()]).slice(0, 200);
     const hint = [...members.values()].some((value) => /^\[\s*\{/.test(value)) ? `. ${wrappedArrayHint}` : '';
     return malformed(`the key ${name} is missing; the record has ${fields}${hint}`);
   }
   const isExtendedJson = members.has(mongoKeyField);
-  const key = keyOf(isExtendedJson && isKeyMark.test(field) ? withoutExtendedJson(field, 'json') : field);
-  if (key === undefined)
-    return malformed(`the key ${name} must be a string or a whole number, got ${field.slice(0, 40)}`);
+  const parts = keyFields.map((field) =>
+    isExtendedJson && isKeyMark.test(field) ? withoutExtendedJson(field, 'json') : field,
+  );
+  const key = parts.length > 1 ? tupleKeyOf(parts) : keyOf(parts[0] ?? '""');
+  if (key === undefined) {
+    const kinds = parts.length > 1 ? 'strings, numbers or booleans' : 'a string or a whole number';
+    return malformed(
+      `the key ${JSON.stringify(keyNames.join())} must be ${kinds}, got ${keyFields.join().slice(0, 40)}`,
+    );
+  }
   const expiry = members.get(documentExpiryField);
   const own = expiry === undefined ? members : new Map([...members].filter(([name]) => name !== documentExpiryField));
   const json = objectText(own);
-  const record = expiring(fromTexts(key, json, 'utf8'), JSON.parse(expiry ?? 'null'), documentExpiryField);
+  const pair = fromTexts(typeof key === 'string' ? key : '', json, 'utf8');
+  const record = expiring(
+    typeof key === 'string' || pair.type !== 'record' ? pair : { ...pair, key },
+    JSON.parse(expiry ?? 'null'),
+    documentExpiryField,
+  );
   if (record.type !== 'record') return record;
   const hasManyDigits = /\d{16}/.test(json);
   return isExtendedJson || hasManyDigits ? { ...record, isExtendedJson, hasManyDigits } : record;

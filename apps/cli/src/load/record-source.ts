@@ -68,7 +68,8 @@ function checkPairTable(name: string, table: TableShape, { backslashes, value }:
 
 /** The records that `readRow` makes of a table's rows. */
 export function tableSource(input: TextInput, table: TableShape, readRow: RowReader): RecordSource {
-  return (start, limits) => after(start, readTable(input.read(0), table, readRow, maxRecordBytes(limits)), limits);
+  return (start, limits) =>
+    after(start, readTable(input.read(start.offset), start, table, readRow, maxRecordBytes(limits)), limits);
 }
 
 /** The format that a file's name or first bytes suggest. */
@@ -127,14 +128,15 @@ async function* readRecordLines(
   }
 }
 
-/** The records after `start`. A format that is not line-based is parsed from its beginning, which defines its structure. */
+/** The records after `start`. A document of JSON is parsed from its beginning, which defines its structure. */
 async function* after(
   start: InputPosition,
   records: AsyncIterable<InputRecord>,
   limits: RecordLimits,
 ): AsyncGenerator<InputRecord> {
   for await (const record of records) {
-    if (record.endOffset > start.offset || start.offset === 0) {
+    // The error of a document that ends too early has no bytes of its own.
+    if (record.endOffset > start.offset || (record.content.type === 'malformed' && record.content.isFatal === true)) {
       yield { ...record, content: withinLimits(record.content, limits) };
     }
   }

@@ -1,10 +1,12 @@
-import { Readable } from 'node:stream';
-import { type CsvError, parse } from 'csv-parse';
+import { isUtf8 } from 'node:buffer';
+import { CsvError } from 'csv-parse';
 import { parse as parseText } from 'csv-parse/sync';
 import { unguarded } from './column-type.ts';
 import type { InputRecord } from './input-record.ts';
+import type { InputPosition } from './line-reader.ts';
 import {
   expiring,
+  fatal,
   foreign,
   fromTexts,
   furtherFieldsHint,
@@ -12,82 +14,73 @@ import {
   type RecordLine,
   type RecordShape,
 } from './record-line.ts';
+import { readRows, type TableRow } from './table-rows.ts';
 import { furtherColumnOf, type TableShape } from './table-shape.ts';
 
-/** Makes the record of a row that has the table's width. `isQuoted` tells whether an empty cell is written as `""`. */
-export type RowReader = (row: readonly string[], isQuoted: (column: number) => boolean) => RecordLine;
+/** Makes the record of a row that has the table's width. `isQuoted` tells whether a cell stands in quotes. */
+export type RowReader = (row: readonly string[], isQuoted: (column: number) => boolean, line: number) => RecordLine;
 
-/** Why a cell with the replacement character is refused. */
-export const notUtf8 =
-  'not valid UTF-8; --charset windows-1252 reads what older spreadsheets of western languages save';
+const notUtf8 = 'not valid UTF-8; --charset windows-1252 reads what older spreadsheets of western languages save';
 
 /** The encoding of a row whose texts are guarded. */
 export const guardedEncoding = 'guarded';
 
-interface Row {
-  readonly record: readonly string[];
-  readonly raw: string;
-  readonly info: { readonly lines: number; readonly bytes: number };
-}
+/** Why a cell of TSV is refused whose quotes may belong to its text. */
+export const quotesDoubt =
+  'a cell stands in quotes, which a spreadsheet adds around a text, while psql writes only those of the text; --quotes remove or --quotes keep tells which, and --backslashes escapes reads documents as psql writes them';
 
-/** Reads the records of a table from its start. A line that breaks the rules of quotes is malformed. */
+/** Reads the records of a table from `start` on. A row that breaks the rules of quotes is one malformed line, and the next row begins behind it. */
 export async function* readTable(
   chunks: AsyncIterable<Uint8Array>,
+  start: InputPosition,
   table: TableShape,
   readRow: RowReader,
   maxRecordBytes: number,
 ): AsyncGenerator<InputRecord> {
-  const broken: CsvError[] = [];
   const layout = {
     delimiter: table.separator,
     record_delimiter: ['\r\n', '\n', '\r'],
     quote: table.keepsQuotes !== true,
     relax_column_count: true,
     ltrim: table.isSpaced,
-    skip_empty_lines: true,
-    bom: true,
-  };
-  const parser = parse({
-    ...layout,
-    // Reported in their place among the others.
-    skip_records_with_error: true,
-    on_skip: (error) => void (error !== undefined && broken.push(error)),
     max_record_size: maxRecordBytes,
-    info: true,
-    raw: true,
-  });
-  const source = Readable.from(chunks);
-  source.on('error', (error) => parser.destroy(error));
-  let offset = 0;
-  for await (const { record, info, raw } of source.pipe(parser) as AsyncIterable<Row>) {
-    while (broken[0] !== undefined && lineOf(broken[0]) <= info.lines) yield complaint(broken.shift()!, offset, table);
-    offset = info.bytes;
+  };
+  const contentOf = ({ bytes, cells, firstLine, lastLine }: TableRow): RecordLine => {
+    const isAbove = lastLine <= table.linesBefore;
+    if (cells instanceof CsvError) return complaint(cells, table);
+    if (!isUtf8(bytes)) return isAbove ? fatal(notUtf8) : malformed(notUtf8);
+    if (isAbove) return { type: 'blank' };
     // Only `cast` is told of quotes, and it is too slow for every row.
     let quoted: readonly unknown[] | undefined;
     const isQuoted = (column: number): boolean => {
-      quoted ??= raw.includes('""') ? parseText(raw, { ...layout, cast: (_, { quoting }) => quoting })[0] : [];
+      if (!bytes.includes(`"${cells[column]?.replaceAll('"', '""')}"`)) return false;
+      quoted ??= parseText(bytes, { ...layout, bom: true, cast: (_, { quoting }) => quoting })[0];
       return quoted?.[column] === true;
     };
-    const isAbove = info.lines <= table.linesBefore;
-    const content = isAbove ? ({ type: 'blank' } as const) : rowContent(record, table, (row) => readRow(row, isQuoted));
-    yield { number: info.lines, endOffset: offset, content };
+    const { doubtedQuotes } = table;
+    const isDoubted = (cell: string, at: number) => (doubtedQuotes === 'all' || field(cell) === cell) && isQuoted(at);
+    if (doubtedQuotes !== undefined && bytes.includes('"') && cells.some(isDoubted)) return malformed(quotesDoubt);
+    return rowContent(cells, table, (row) => readRow(row, isQuoted, firstLine));
+  };
+  for await (const row of readRows(chunks, start, layout)) {
+    yield { number: row.lastLine, firstLine: row.firstLine, endOffset: row.endOffset, content: contentOf(row) };
   }
-  for (const error of broken) yield complaint(error, offset, table);
 }
 
-function complaint(error: CsvError, endOffset: number, { separator }: TableShape): InputRecord {
+/** A text as a cell, in quotes where it needs them. */
+export function field(text: string): string {
+  return /[",;\t\r\n]|^\s|\s$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}
+
+function complaint(error: CsvError, { separator }: TableShape): RecordLine {
   const advice = separator === '\t' ? '; in TSV, --quotes keep takes quotes as part of the value' : '';
   const reasons: Partial<Record<CsvError['code'], string>> = {
-    CSV_INVALID_CLOSING_QUOTE: 'text follows the quote that ends a field; a quote inside a field is written twice',
-    CSV_QUOTE_NOT_CLOSED: 'a field begins with a quote that nothing ends',
+    CSV_INVALID_CLOSING_QUOTE: `text follows the quote that ends a field; a quote inside a field is written twice${advice}`,
+    CSV_QUOTE_NOT_CLOSED: `a field begins with a quote that nothing ends${advice}`,
     CSV_MAX_RECORD_SIZE: 'the record is too long; a quote may be missing',
     INVALID_OPENING_QUOTE: `a quote stands inside a field that does not begin with one${advice}`,
   };
-  return { number: lineOf(error), endOffset, content: malformed(reasons[error.code] ?? error.message) };
-}
-
-function lineOf(error: CsvError): number {
-  return Number(error['lines'] ?? 0);
+  return malformed(reasons[error.code] ?? error.message);
 }
 
 function rowContent(
@@ -125,7 +118,6 @@ export function pairOfRow(row: readonly string[], table: TableShape, shape: Reco
 
 function decodedPair(row: readonly string[], table: TableShape, shape: RecordShape): RecordLine {
   const texts = [row[table.key] ?? '', row[table.value] ?? ''] as const;
-  if (texts.some((text) => text.includes('\ufffd'))) return malformed(notUtf8);
   // In a table that `export` has not written, an empty cell is a key that somebody left out.
   if (texts[0] === '' && table.encoding === undefined) return malformed('key is empty');
   const encoding = table.encoding === undefined ? '' : (row[table.encoding] ?? '');

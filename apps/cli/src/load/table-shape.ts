@@ -2,7 +2,9 @@ import { parse } from 'csv-parse/sync';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { typedName } from './column-type.ts';
+import { keyNamesOf } from './document-key.ts';
 import { expiryField } from './expiry-field.ts';
+import { lineEndsIn } from './line-reader.ts';
 import { columnOfField } from './nested-columns.ts';
 
 /** How a table of values separated by a character is laid out. */
@@ -17,10 +19,14 @@ export interface TableShape {
   readonly value: number;
   readonly encoding: number | undefined;
   readonly expiry?: number | undefined;
+  /** For documents: the columns that make their keys, each with the name that the user has given. */
+  readonly keyColumns?: ReadonlyMap<number, string>;
   /** Whether a space follows each separator, as in hand-typed files; it belongs to no cell then. */
   readonly isSpaced: boolean;
   /** Whether quotes are ordinary characters. */
   readonly keepsQuotes?: boolean | undefined;
+  /** The cells in quotes that are refused, since the quotes may be their own: all, or those that need none. */
+  readonly doubtedQuotes?: 'all' | 'needless' | undefined;
   /** The heading, which may stand in the middle again where files were put together. */
   readonly heading: readonly string[] | undefined;
 }
@@ -33,7 +39,8 @@ export interface TableOptions {
   readonly separator?: string | undefined;
   /** Whether there is a heading; told from the table unless given. */
   readonly header?: boolean | undefined;
-  /** Whole rows are stored, so that there is no column of values. */
+  readonly quotes?: 'keep' | 'remove' | undefined;
+  /** Whole rows are stored, so that there is no column of values. `key` may then name several columns, and none if it is absent. */
   readonly documents?: boolean | undefined;
 }
 
@@ -46,6 +53,8 @@ export const rowsLookedAt = 10;
 interface SampleRow {
   readonly cells: readonly string[];
   readonly line: number;
+  /** Whether a quote stands in it. */
+  readonly hasQuotes: boolean;
 }
 
 /**
@@ -61,7 +70,8 @@ export function tableShape(
   const { keepsQuotes = false } = options;
   const { candidates, found } = possibleShapes(sample, options);
   const [shape, other] = found;
-  if (shape !== undefined && other === undefined) return { ...shape, keepsQuotes };
+  if (shape !== undefined && other === undefined)
+    return { ...shape, keepsQuotes, doubtedQuotes: keepsQuotes ? undefined : shape.doubtedQuotes };
   if (shape !== undefined) {
     throw new CommandError(`${name} can be read with more than one separator`, exitCode.badData, {
       hint: `--separator decides; found ${found.map(({ separator }) => JSON.stringify(separator)).join(' and ')}`,
@@ -93,16 +103,26 @@ function possibleShapes(sample: string, options: TableOptions & Pick<TableShape,
     const shape = options.header === false ? bareShape(rows, separator, options) : namedShape(rows, separator, options);
     return shape === undefined ? [] : [shape];
   });
-  // Every separator fits a table of one column.
-  const isOneColumn = options.documents === true && found.every(({ width }) => width === 1);
-  return { candidates, found: isOneColumn ? found.slice(0, 1) : found };
+  if (options.documents !== true) return { candidates, found };
+  // Every separator fits a table of one column. A heading without a name to go by is the first that some separator finds.
+  const wide = found.filter(({ width }) => width > 1);
+  if (wide.length > 0)
+    return { candidates, found: wide.filter((shape) => wide.every((other) => shape.linesBefore <= other.linesBefore)) };
+  const mayBeTitle =
+    !hasKeyName(options) && options.header !== true && candidates.some(({ rows }) => widthOf(rows) > 1);
+  return { candidates, found: mayBeTitle ? [] : found.slice(0, 1) };
+}
+
+function hasKeyName({ key }: TableOptions): boolean {
+  return key !== undefined && key.trim() !== '';
 }
 
 function firstRows(text: string, separator: string, keepsQuotes: boolean): readonly SampleRow[] {
   // The last line may be cut off.
   const whole =
     text.length < 1_000 ? text : text.slice(0, Math.max(text.lastIndexOf('\n'), text.lastIndexOf('\r')) + 1);
-  const rows = parse(whole || text, {
+  const bytes = Buffer.from(whole || text);
+  const rows = parse(bytes, {
     delimiter: separator,
     record_delimiter: ['\r\n', '\n', '\r'],
     relax_column_count: true,
@@ -111,21 +131,36 @@ function firstRows(text: string, separator: string, keepsQuotes: boolean): reado
     skip_empty_lines: true,
     skip_records_with_error: true,
     info: true,
+    raw: true,
     to: rowsLookedAt,
-  }) as unknown as readonly { readonly record: readonly string[]; readonly info: { readonly lines: number } }[];
+  }) as unknown as readonly {
+    readonly record: readonly string[];
+    readonly raw: string;
+    readonly info: { readonly bytes: number };
+  }[];
   return rows
-    .map(({ record, info }) => ({ cells: record, line: info.lines }))
+    .map(({ record, raw, info }) => ({
+      cells: record,
+      // The parser's own count takes a carriage return and a newline inside quotes for two lines.
+      line:
+        lineEndsIn(bytes.subarray(0, info.bytes - 1)) +
+        (bytes.toString('latin1', info.bytes - 2, info.bytes) === '\r\n' ? 0 : 1),
+      hasQuotes: raw.includes('"'),
+    }))
     .filter(({ cells }) => !(cells.length === 1 && /^sep=/i.test(cells[0] ?? '')));
 }
 
 /** The shape by a heading with the wanted names, above which nothing stands but titles. */
 function namedShape(rows: readonly SampleRow[], separator: string, options: TableOptions): TableShape | undefined {
   const { key: keyName = 'key', value: valueName = 'value', documents = false } = options;
-  for (const { cells, line } of rows) {
+  for (const { cells, hasQuotes, line } of rows) {
+    if (documents && !hasKeyName(options) && options.header !== true && isPaddedTitle(cells)) continue;
     const names = cells.map(plainName);
-    const key = documents ? fieldColumn(cells, keyName) : names.indexOf(plainName(keyName));
+    const keyNames = documents ? keyNamesOf(options.key, (name) => fieldColumn(cells, name) !== -1) : [];
+    const keyColumns = new Map(keyNames.map((name) => [fieldColumn(cells, name), name]));
+    const [key = -1] = documents ? keyColumns.keys() : [names.indexOf(plainName(keyName))];
     const value = documents ? key : names.indexOf(plainName(valueName));
-    if (key !== -1 && value !== -1) {
+    if (documents ? !keyColumns.has(-1) : key !== -1 && value !== -1) {
       const isSpaced = cells.slice(1).every((cell) => cell.startsWith(' '));
       const isOurs = plainName(keyName) === 'key' && options.value === undefined;
       const ours = (name: string) => (isOurs && names.includes(name) ? names.indexOf(name) : undefined);
@@ -135,6 +170,9 @@ function namedShape(rows: readonly SampleRow[], separator: string, options: Tabl
         width: names.length,
         key,
         value,
+        keyColumns,
+        // Who writes quotes that a cell does not need writes them in the heading too.
+        doubtedQuotes: separator === '\t' && !hasQuotes && options.quotes === undefined ? 'needless' : undefined,
         encoding: ours('encoding'),
         expiry: ours(plainName(expiryField)),
         isSpaced,
@@ -179,18 +217,27 @@ function refusal(
       hint: '--separator names the column separator, --key and --value their numbers',
     });
   }
+  if (documents === true && key === undefined) {
+    return new CommandError(
+      `${name} begins with a line of one cell, which may be a title or its heading`,
+      exitCode.badData,
+      {
+        hint: 'delete a title; --header takes the line for the heading',
+      },
+    );
+  }
   if (documents === true) {
     return new CommandError(
       `${name} has no column ${JSON.stringify(key)}; its first line reads ${seen}`,
       exitCode.badData,
       {
-        hint: '--key NAME chooses the column of the keys, and --separator names the column separator',
+        hint: '--key NAME chooses the column of the keys, --generate-keys makes keys, and --separator names the column separator',
       },
     );
   }
   const wanted = `${JSON.stringify(key ?? 'key')} and ${JSON.stringify(value ?? 'value')}`;
   return new CommandError(`${name} has no columns ${wanted}; its first line reads ${seen}`, exitCode.badData, {
-    hint: '--key NAME and --value NAME choose columns; --in COLLECTION --key NAME stores whole rows; --no-header says that the first line is a record',
+    hint: '--key NAME and --value NAME choose columns; --in COLLECTION with --key NAME or --generate-keys stores whole rows; --no-header says that the first line is a record',
   });
 }
 
@@ -201,6 +248,11 @@ function widthOf(rows: readonly SampleRow[]): number {
 /** Whether a row above a heading may be a title: it fills one cell at most. */
 export function isTitle(cells: readonly string[]): boolean {
   return cells.filter((cell) => cell.trim() !== '').length <= 1;
+}
+
+/** Whether a row is blank, or has only empty cells behind its first one, as a spreadsheet saves a title. */
+function isPaddedTitle(cells: readonly string[]): boolean {
+  return cells.slice(cells.length > 1 ? 1 : 0).every((cell) => cell.trim() === '');
 }
 
 /** A column's name as it is compared. */

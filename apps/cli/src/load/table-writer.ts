@@ -2,7 +2,7 @@ import { assert, utf8TextOf } from '@flotilla/runtime';
 import type { StoredEntry } from '../stored-entry.ts';
 import { formulaGuard } from './column-type.ts';
 import { expiryField } from './expiry-field.ts';
-import { guardedEncoding } from './table-records.ts';
+import { field, guardedEncoding } from './table-records.ts';
 
 /** The first line, with the mark by which spreadsheets know UTF-8. */
 export function tableHeading(separator: ',' | '\t', hasExpiries: boolean): string {
@@ -36,9 +36,9 @@ function pairCells(key: Uint8Array, value: Uint8Array): string[] {
   return [field(`${guard}${keyText}`), field(`${guard}${valueText}`), isGuarded ? guardedEncoding : plain];
 }
 
-/** Control characters other than tab and line ends, the mark of byte order, and what stands for characters that could not be read. */
+/** Control characters other than tab and line ends, and the mark of byte order. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
-const lost = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f\ufeff\ufffd]/;
+const lost = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f\ufeff]/;
 
 /** Whether a text would not survive in a cell. */
 export function hasLostCharacters(text: string): boolean {
@@ -48,9 +48,4 @@ export function hasLostCharacters(text: string): boolean {
 /** Source: OWASP, CSV injection; with the wide forms that some spreadsheets take for the same. Numbers are harmless. */
 export function isFormula(text: string): boolean {
   return /^\s*[=+\-@\uff1d\uff0b\uff0d\uff20]|^[\t\r\n]/.test(text) && !/^[+-]?\d+([.,]\d+)?$/.test(text);
-}
-
-/** A text as a cell, in quotes where it needs them. */
-export function field(text: string): string {
-  return /[",;\t\r\n]|^\s|\s$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -18,25 +18,26 @@ export interface TextInput {
 /**
  * Decodes an input as UTF-8 or UTF-16 according to its byte order mark, or as `charset`. UTF-8 is handed on byte for byte.
  *
- * @throws {CommandError} when the input looks like another encoding than it says, or `charset` is unknown.
+ * @throws {CommandError} when the input is no text, or `charset` is unknown.
  */
 export async function openText(input: LoadInput, charset: string | undefined): Promise<TextInput> {
   const sample = Buffer.from(await input.sample());
-  if (charset === undefined) refuseContainer(sample, input.name);
-  const encoding = charset === undefined ? encodingOf(sample, input.name) : knownEncoding(charset);
+  const encoding = knownEncoding(charset ?? byteOrderMarks[sample.toString('hex', 0, 2)] ?? 'utf-8');
   const { name, isResumable, totalBytes } = input;
+  const decodedSample = new TextDecoder(encoding, { ignoreBOM: true }).decode(sample, { stream: true });
+  if (charset === undefined) refuseBinary(sample, decodedSample, name);
   if (encoding === 'utf-8') return { name, isResumable, totalBytes, sample, read: (offset) => input.read(offset) };
-  const decodedSample = Buffer.from(new TextDecoder(encoding, { ignoreBOM: true }).decode(sample, { stream: true }));
   return {
     name,
     isResumable,
     totalBytes: undefined,
-    sample: decodedSample,
+    sample: Buffer.from(decodedSample),
     read: (offset) => skipBytes(decode(input.read(0), encoding, name), offset),
   };
 }
 
 const { badData } = exitCode;
+const byteOrderMarks: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 
 /** Binary formats in which tables often arrive: their first bytes in hex, their names, and the way to get text out of them. */
 const containers = [
@@ -45,31 +46,16 @@ const containers = [
   ['d0cf11e0', 'an Office document, such as a workbook (.xls)', 'save the sheet as CSV'],
 ] as const;
 
-function refuseContainer(sample: Buffer, name: string): void {
+function refuseBinary(sample: Buffer, text: string, name: string): void {
   for (const [magic, kind, hint] of containers) {
     if (sample.toString('hex', 0, 4).startsWith(magic)) throw new CommandError(`${name} is ${kind}`, badData, { hint });
   }
-}
-
-/** The encoding that the first bytes tell. Source: the byte order marks of Unicode. */
-function encodingOf(sample: Buffer, name: string): 'utf-8' | 'utf-16le' | 'utf-16be' {
-  const mark = sample.subarray(0, 4).toString('hex');
-  if (mark === 'fffe0000' || mark === '0000feff') {
-    throw new CommandError(`${name} is saved as UTF-32; save it as UTF-8`, badData);
-  }
-  if (mark.startsWith('fffe')) return 'utf-16le';
-  if (mark.startsWith('feff')) return 'utf-16be';
-  // In UTF-16 every other byte of a Latin text is 0.
-  const zeros = [0, 0];
-  for (const [position, byte] of sample.entries()) if (byte === 0) zeros[position % 2]! += 1;
-  const [even = 0, odd = 0] = zeros;
-  if (Math.max(even, odd) * 4 > sample.length && Math.min(even, odd) * 20 < Math.max(even, odd)) {
-    const likely = odd > even ? 'utf-16le' : 'utf-16be';
-    throw new CommandError(`${name} has no byte order mark and looks like ${likely.toUpperCase()}`, badData, {
-      hint: `--charset ${likely} reads it as that, --charset utf-8 takes its zero bytes as they are`,
+  // Valid UTF-8 all the same, which would be stored with its zeros.
+  if (/^.{0,8}(?:[^\0]\0+){4}/s.test(text)) {
+    throw new CommandError(`${name} has zero bytes between its characters`, badData, {
+      hint: 'save it as UTF-8, or name its encoding, such as --charset utf-16le; --charset utf-8 keeps the zero bytes',
     });
   }
-  return 'utf-8';
 }
 
 function knownEncoding(charset: string): string {

@@ -115,7 +115,7 @@ test('stops at a malformed line, names it, and goes on from there once it is men
   expect(await readdir(directory)).toEqual(['records.ndjson']);
 });
 
-test('goes on past malformed and oversized lines with --skip-bad, names the first and counts all', async () => {
+test('goes on past malformed and oversized lines with --skip-bad, and names each', async () => {
   const bad = Array.from({ length: 30 }, () => 'bad\n').join('');
   const large = JSON.stringify({ key: 'k'.repeat(17), value: '' });
   const larger = JSON.stringify({ key: 'k', value: 'v'.repeat(33) });
@@ -127,7 +127,7 @@ test('goes on past malformed and oversized lines with --skip-bad, names the firs
   expect(bench.terminal.errors).toContain('line 2 skipped: value has 33 bytes; the limit is 32\n');
   expect(bench.terminal.errors).toMatch(/line 3 skipped: the line is longer than \d+ bytes\n/);
   expect(bench.terminal.errors).toContain('line 7 skipped: not valid JSON\n');
-  expect(bench.terminal.errors).toContain('13 more lines skipped\n');
+  expect(bench.terminal.errors).toContain('line 36 skipped: not valid JSON\n');
   expect(bench.terminal.errors).toContain(', 33 lines skipped\n');
 });
 

@@ -63,13 +63,58 @@ test.each([
   expect(await loaded(name, content)).toEqual(items);
 });
 
-test.each(['007', '+49', '1e5', '9007199254740993', '0.12345678901234567890', '3,14', '1.200', 'n/a'])(
-  '%s leaves its whole column text, and is named',
+test.each(['007', '+49', '9007199254740993'])('%s leaves its whole column text, and is named', async (cell) => {
+  expect(await loaded('a.csv', `sku;n\na;12\nb;${cell}\n`)).toMatchObject({ a: { n: '12' }, b: { n: cell } });
+  expect(bench.terminal.errors).toContain(`column "n" stays text because of "${cell}"`);
+});
+
+test.each(['n/a', 'NA', '#DIV/0!', '$9.5', '1e5', '0.12345678901234567890', '3,14', '1.200'])(
+  '%s among numbers stops the load, and is named',
   async (cell) => {
-    expect(await loaded('a.csv', `sku;n\na;12\nb;${cell}\n`)).toMatchObject({ a: { n: '12' }, b: { n: cell } });
-    expect(bench.terminal.errors).toContain(`column "n" stays text because of "${cell}"`);
+    const table = `sku;n\na;12\nb;${cell}\n`;
+    expect(await loaded('a.csv', table, ['--skip-bad'])).toContain(`"${cell}" in line 3`);
+    expect(await transactions.client.collection(`c${collections}`).count()).toBe(0);
+    expect(await loaded('a.csv', table, ['--types', 'n:text'])).toMatchObject({ a: { n: '12' }, b: { n: cell } });
+    expect(await exported('csv')).toContain('sku,n:text');
   },
 );
+
+test('--null names missing values, apart from texts in quotes', async () => {
+  const table = 'sku,n,ok,land\na,NA,TRUE,"NA"\nb,"n/a",NA,NA\nc,7,FALSE,NO\nd,8,,\n';
+  expect(await loaded('a.csv', table)).toMatch(/has numbers, but "NA" in line 2; .* has booleans, but "NA" in line 3/);
+  expect(bench.hint).toContain('--null NA');
+  for (const flags of [
+    ['--null', 'NA,n/a'],
+    ['--null', 'NA', '--null', 'n/a'],
+  ]) {
+    expect(await loaded('a.csv', table, flags)).toEqual({
+      a: { sku: 'a', ok: true, land: 'NA' },
+      b: { sku: 'b' },
+      c: { sku: 'c', n: 7, ok: false, land: 'NO' },
+      d: { sku: 'd', n: 8 },
+    });
+  }
+});
+
+test('exponents as programs write them are numbers', async () => {
+  expect(await loaded('a.csv', 'sku,n\na,1e-04\nb,9.5E+00\nc,9.5\n')).toMatchObject({ a: { n: 1e-4 }, b: { n: 9.5 } });
+});
+
+test('a number among many texts is text, and a skipped row has no say in a type', async () => {
+  expect(await loaded('a.csv', 'sku,title\na,1912\nb,Ebb\nc,Tides\n')).toMatchObject({ a: { title: '1912' } });
+  const table = `sku,n,m:number\n,$,1\nb,007,x\n${'k'.repeat(8_000)},x,1\nc,x,1,1\na,9.5,1\n`;
+  expect(await loaded('a.csv', table, ['--skip-bad'])).toEqual({ a: { sku: 'a', n: 9.5, m: 1 } });
+});
+
+test('U+FFFD is a character like any other, and a heading that is no UTF-8 cannot be skipped', async () => {
+  expect(await loaded('a.csv', 'sku,\ufffd\na,caf\ufffd\n')).toEqual({ a: { sku: 'a', '\ufffd': 'caf\ufffd' } });
+  const latin1 = Buffer.from('sku,größe:number\na,1\n', 'latin1');
+  expect(await loaded('a.csv', latin1, ['--skip-bad'])).toContain('line 1: not valid UTF-8');
+});
+
+test('a line end in a heading costs no row', async () => {
+  expect(await loaded('a.csv', 'sku,"net\r\nprice"\r\na,1\r\n')).toEqual({ a: { sku: 'a', 'net\r\nprice': 1 } });
+});
 
 test('rows that replace earlier ones are counted', async () => {
   expect(await loaded('a.csv', 'sku,n\na,1\nb,2\na,3\na,4\n')).toEqual({
@@ -145,7 +190,7 @@ test('cells that differ only as text need a type, and export gives them one', as
 test.each<[string, string, string | Buffer, string[]?]>([
   ['has no column "sku"', 'a.csv', 'id,n\na,1\n'],
   ['has two columns "n"', 'a.csv', 'sku,n,n\na,1,2\n'],
-  ['line 2: column 2 holds "1", but has no name', 'a.csv', 'sku,\na,1\n'],
+  ['line 2: column 3 holds "2", but is a second one without a name', 'a.csv', 'sku,,\na,1,2\n'],
   ['line 2: the key "sku" is missing', 'a.csv', 'sku,n\n,1\n'],
   ['line 2: not valid UTF-8', 'a.csv', Buffer.from('sku,n\na,é\n', 'latin1')],
   ['line 2: "x" does not fit the column n:number', 'a.csv', 'sku,n:number\na,x\n'],

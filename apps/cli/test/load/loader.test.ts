@@ -26,7 +26,7 @@ class LoaderBench {
       maxBytesUnderWay: 1_000,
       maxLinesAhead: 100,
       skipBad: false,
-      onSkipped: (line, reason) => this.skipped.push(`${line}: ${reason}`),
+      onSkipped: ({ first }, reason) => this.skipped.push(`${first}: ${reason}`),
       interrupt: this.interrupt.signal,
       ...plan,
     });
@@ -106,7 +106,7 @@ test('begins nothing behind a malformed line and waits for what came before it',
   await settle();
   expect(bench.begun).toEqual(['a=1']);
   bench.end('a=1');
-  expect(await running).toMatchObject({ type: 'malformed', line: 2 });
+  expect(await running).toMatchObject({ type: 'malformed', lines: { first: 2 } });
   expect(bench.loader.prefix).toMatchObject({ line: 1, records: 1 });
 });
 
@@ -150,7 +150,7 @@ test('stops when a record cannot be written, with the line at fault', async () =
   const cause = new Error('no leader');
   bench.end('b=2', { type: 'gaveUp', cause });
   bench.end('a=1');
-  expect(await running).toEqual({ type: 'gaveUp', line: 2, cause });
+  expect(await running).toMatchObject({ type: 'gaveUp', lines: { first: 2 }, cause });
   expect(bench.loader.prefix.line).toBe(1);
 });
 

@@ -55,6 +55,18 @@ describe("psql's \\copy", () => {
     expect(await loaded('a.tsv', open, '--key', 'id', '--backslashes', 'escapes')).toMatchObject({ 1: { p: 'a\new' } });
   });
 
+  test.each(['"Heroes"\n', '"Heroes"\r\n', '"Yes, and"\n'])(
+    'asks whose the quotes of %j are, before it writes',
+    async (cell) => {
+      const table = `id\ttitle\n1\tLow\n2\t${cell}`;
+      expect(await loaded('a.tsv', table, '--key', 'id', '--skip-bad')).toContain('line 3: a cell stands in quotes');
+      expect(await transactions.client.collection(`c${collections}`).count()).toBe(0);
+      const titleBy = (...flags: string[]) => loaded('a.tsv', table, '--key', 'id', ...flags);
+      expect(await titleBy('--backslashes', 'escapes')).toMatchObject({ 2: { title: cell.trim() } });
+      expect(await titleBy('--quotes', 'remove')).toMatchObject({ 2: { title: cell.trim().slice(1, -1) } });
+    },
+  );
+
   test('asks about a column that has only f', async () => {
     const women = 'id,sex\n1,f\n2,\n3,f\n';
     expect(await loaded('a.csv', women, '--key', 'id')).toContain('has only f');

@@ -101,7 +101,10 @@ test.each([
   ['a.tsv', 'a\t"b, c"\nd\te\n', ['line 1: a field stands in quotes', '--quotes remove or --quotes keep']],
   ['a.json', '[{"key":"a","value":1}]', ['line 1: "value" must be a string, got a number']],
   ['a.json', '[{"key":"a","value":"b"}', ['line 1: not valid JSON: the document ends too early']],
-  ['a', Buffer.from('a\tb\nc\td\n', 'utf16le'), ['no byte order mark and looks like UTF-16LE']],
+  ['a', Buffer.from('a\tb\nc\td\n', 'utf16le'), ['has zero bytes between its characters']],
+  ['a', Buffer.from('\ufeff\0a\0\t\0b\0\n\0', 'utf16le'), ['has zero bytes between its characters']],
+  ['a.json', Buffer.from('{\n"a": "\xe9"\n}', 'latin1'), ['line 2: not valid UTF-8']],
+  ['a.tsv', 'key\tvalue\na\t"Heroes"\n', ['line 2: a cell stands in quotes']],
 ])('says what it saw in %s: %j', async (name, content, messages) => {
   const said = await loaded(name, content);
   for (const message of messages) expect(said).toContain(message);
