@@ -1,6 +1,7 @@
 import type { ClusterRecords } from '@flotilla/archive';
 import type { ArchiveCalls } from '@flotilla/archive/calls';
 import type { BackupSource, RegionHashReport, StoreReport } from '@flotilla/client';
+import type { MachineCaller } from '@flotilla/coordination/program-machine';
 import type { flotillapb } from '@flotilla/protocol';
 import type { OperatorClient, RegionWithLeader } from '@flotilla/scheduler-client';
 import type {
@@ -103,6 +104,8 @@ export interface ClusterConnection extends DataAccess {
   archiveCalls(): Promise<ArchiveCalls>;
   /** Lists and ends the transactions that hold locks or claims. */
   lockDiagnostics(): Promise<Pick<LockDiagnostics, 'abort' | 'list'>>;
+  /** The client of the machines that programs define. */
+  machines(): Promise<MachineCaller>;
   /** Removes what is past its lifetime from the files of all stores. */
   purge(options: PurgeOptions): Promise<PurgeResult>;
   close(): Promise<void>;

@@ -1,6 +1,7 @@
 import type { ClusterRecords } from '@flotilla/archive';
 import { createRawClient, type RawClient } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
+import type { MachineCaller } from '@flotilla/coordination/program-machine';
 import type { OperatorClient, RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
 import type { LoadReader, LockDiagnostics, QueueCalls, TransactionClient } from '@flotilla/transaction';
 import type { ClusterConnection } from './cluster-connection.ts';
@@ -46,6 +47,7 @@ export function connectionOver(
   let transactions: (TransactionClient<Uint8Array> & QueueCalls) | undefined;
   let records: ClusterRecords | undefined;
   let lockDiagnostics: LockDiagnostics | undefined;
+  let machines: MachineCaller | undefined;
   let loads: LoadReader | undefined;
   const connection: ClusterConnection = {
     ...rawAccess(schedulerClient.clusterId, client, bulkClient),
@@ -81,12 +83,18 @@ export function connectionOver(
       lockDiagnostics ??= new LockDiagnostics(reach);
       return lockDiagnostics;
     },
+    machines: async () => {
+      const { MachineCaller } = await import('@flotilla/coordination/program-machine');
+      machines ??= new MachineCaller({ ...reach, timeoutMs });
+      return machines;
+    },
     purge: async (options) =>
       (await import('@flotilla/transaction')).purge({ ...reach, config: { timeoutMs } }, options),
     close: async () => {
       await (await administration?.catch(() => undefined))?.close();
       lockDiagnostics?.close();
       loads?.close();
+      await machines?.close();
       await records?.close();
       await transactions?.close();
       await bulk?.close();

@@ -45,6 +45,8 @@ const exitCodeOfCode = new Map<string, ExitCode>([
   ['snapshotExpired', exitCode.notDone],
   ['duplicate', exitCode.notDone],
   ['unsupported', exitCode.notDone],
+  ['machineThrew', exitCode.notDone],
+  ['machineUnusable', exitCode.notDone],
 ]);
 
 /** By the codes of `BackupError`, whose messages are complete, and which bring their own hints. */

@@ -1,10 +1,13 @@
 import { KeySpace, rawKeyPrefix } from '@flotilla/client';
-import { type KeyRange, transactionalKeyPrefix } from '@flotilla/region';
+import { groupOfRange, type KeyRange, transactionalKeyPrefix } from '@flotilla/region';
 import { shownKey, shownTransactionalKey, userKeyOf, withShownKeys } from '@flotilla/transaction';
 import { shortened } from './text-width.ts';
 
 /** Formats a region's range as shortened user keys, or names the other data that the range holds. */
 export function keyRangeText(range: KeyRange): string {
+  const group = groupOfRange(range);
+  if (group !== undefined)
+    return `(machine ${shortened(shownKey(Buffer.from(group.name)), boundWidth)}, group ${group.number})`;
   const users = userKeys.outerRange(range);
   const transactional = transactionalRangeText(range);
   if (users === undefined) return isCoordination(range) ? '(coordination)' : (transactional ?? '(unused)');

@@ -17,6 +17,7 @@ import { addDirectoryOption, directoryOption, withDirectoriesLast } from './dire
 import { addDiscoveryCommands } from './discovery/discovery-program.ts';
 import { withEncoding } from './encoding-options.ts';
 import { exitCode } from './exit-code.ts';
+import { addMachineCommands } from './machine/machine-program.ts';
 import { wholeNumber } from './option-number.ts';
 import { atOption } from './option-time.ts';
 import { addQueueCommands } from './queue/queue-program.ts';
@@ -56,6 +57,7 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
   addCollectionCommands(program, run);
   addIndexCommands(program, run);
   addQueueCommands(program, run);
+  addMachineCommands(program, run);
   addTransactionCommands(program, run);
   addShell(program, run);
   program

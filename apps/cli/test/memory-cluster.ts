@@ -114,6 +114,10 @@ export class MemoryCluster implements ClusterConnection {
     throw new Error('a cluster in memory has no files');
   }
 
+  async machines(): Promise<never> {
+    throw new Error('a cluster in memory has no stores');
+  }
+
   async lockDiagnostics(): Promise<never> {
     throw new Error('a cluster in memory has no stores');
   }

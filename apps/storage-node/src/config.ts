@@ -38,6 +38,7 @@ export const storageNodeSchema = z.object({
   schedulerListen: listenAddress,
   maxPeerCount: wholeNumber(1, 15),
   coordination: z.enum(['on', 'off'], { error: 'expected on or off' }),
+  machines: z.string().min(1, { error: 'expected a path' }).optional(),
   etcdSnapshot: z.string().min(1, { error: 'expected a path' }).optional(),
   etcdAutoCompactionMode: z.enum(['periodic', 'revision'], { error: 'expected periodic or revision' }).optional(),
   etcdAutoCompactionRetention: z.string({ error: 'expected text, such as "30m" or "1000"' }).optional(),
@@ -94,6 +95,7 @@ export const storageNodeSchema = z.object({
  *   first member of its scheduler inside, also served at `schedulerListen`, for `maxPeerCount` replicas of each region.
  * - `coordination`: whether the cluster has a coordination machine, in a region of its own. The same on all its nodes, from the
  *   first one on.
+ * - `machines`: a module whose default export is an array of the machines that the node runs, each from `defineMachine`.
  * - `etcdSnapshot`: a snapshot of etcd, or the database of one that is stopped, with whose keys, leases and accounts a new cluster
  *   begins. Read by the first node at its first start, and never again.
  * - `etcdAutoCompactionMode`, `etcdAutoCompactionRetention`: how much history of coordination's keys is kept, as with etcd's options.

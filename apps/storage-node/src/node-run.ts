@@ -1,3 +1,4 @@
+import type { AnyMachineDefinition, MachineWarning } from '@flotilla/coordination/program-machine';
 import { isDirectoryLocked, schedulerMarksKey } from '@flotilla/engine';
 import type { RaftStore } from '@flotilla/raftstore';
 import { Closing, type Runtime } from '@flotilla/runtime';
@@ -71,6 +72,8 @@ export interface RunOptions {
   /** Gives up starting. */
   readonly signal: AbortSignal;
   readonly onWait?: WaitListener | undefined;
+  readonly machines?: readonly AnyMachineDefinition[] | undefined;
+  readonly onMachineWarning?: ((warning: MachineWarning) => void) | undefined;
   readonly onArchiveWarning?: ((text: string, kind: 'behind' | 'note') => void) | undefined;
   readonly onStopWarning?: ((text: string) => void) | undefined;
   readonly probe: ReadinessProbe;

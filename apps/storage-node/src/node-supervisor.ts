@@ -38,6 +38,8 @@ type SupervisorOptions = Pick<
   | 'withoutHttp'
   | 'withoutSchedulerPort'
   | 'onWait'
+  | 'machines'
+  | 'onMachineWarning'
   | 'onArchiveWarning'
   | 'onStopWarning'
   | 'holdsAllData'

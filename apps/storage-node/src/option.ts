@@ -56,6 +56,7 @@ const clusterRows: readonly Row[] = [
   ['schedulerListen', '<host:port>', 'where the scheduler inside the node listens'],
   ['maxPeerCount', '<replicas>', 'replicas of each region, if this node starts a new cluster'],
   ['coordination', '<on|off>', 'locks, registry and configuration; must be equal on all nodes from their first start'],
+  ['machines', '<file>', 'a module whose default export is the array of the machines that the node runs'],
   ['etcdSnapshot', '<path>', 'a snapshot of etcd to load into a new cluster'],
   [
     'etcdAutoCompactionMode',

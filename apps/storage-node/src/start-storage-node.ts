@@ -1,9 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { createRawClient, type LocalStore } from '@flotilla/client';
+import type { AnyMachineDefinition, MachineWarning } from '@flotilla/coordination/program-machine';
 import type { Runtime } from '@flotilla/runtime';
 import { type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import { createTransactionClient } from '@flotilla/transaction';
 import type { StorageNodeConfig } from './config.ts';
+import { machinesOfNode } from './node-machines.ts';
 import { NodeSupervisor } from './node-supervisor.ts';
 import type { PlaygroundLink } from './playground-link.ts';
 import type { WaitListener } from './start-wait.ts';
@@ -21,6 +23,10 @@ export interface StartOptions {
   readonly holdsAllData?: boolean | undefined;
   /** Makes the directory a cluster of one before the start, as etcd's `--force-new-cluster` does. Of several such starts in a row only the first does. */
   readonly forceNewCluster?: boolean | undefined;
+  /** The machines that the node runs beside those of the configuration's file `machines`. */
+  readonly machines?: readonly AnyMachineDefinition[] | undefined;
+  /** Hears, beside the log, of a mistake in a machine that no caller is told of. */
+  readonly onMachineWarning?: ((warning: MachineWarning) => void) | undefined;
   /** Gives up starting. */
   readonly signal?: AbortSignal | undefined;
   /** Hears whenever the start waits for other nodes, which it does without a limit. */
@@ -45,7 +51,8 @@ export async function startStorageNode(
   options: StartOptions = {},
 ): Promise<StorageNode> {
   const version = options.version ?? (await ownVersion());
-  const supervisor = await NodeSupervisor.start(config, runtime, { ...options, version });
+  const machines = await machinesOfNode(config.machines, options.machines);
+  const supervisor = await NodeSupervisor.start(config, runtime, { ...options, machines, version });
   const clientParts = {
     schedulerClient: currentSchedulerClient(supervisor),
     runtime: supervisor.runtime,

@@ -2,6 +2,11 @@ import type { ArchiveSupervisor } from '@flotilla/archive/supervisor';
 import { createMachineClient } from '@flotilla/client';
 import type { StoreHistory } from '@flotilla/console';
 import { createCoordinationMachine, followAccess, machineRange, recordsOfDump } from '@flotilla/coordination/machine';
+import {
+  type AnyMachineDefinition,
+  createProgramMachines,
+  type MachineWarning,
+} from '@flotilla/coordination/program-machine';
 import { dataRange, firstServedFormat } from '@flotilla/engine';
 import { type ClientPorts, createEtcdServer, readSnapshot } from '@flotilla/etcd-server';
 import { type flotillapb, metapb } from '@flotilla/protocol';
@@ -108,6 +113,8 @@ export interface StoreParts {
   /** The place of the node's member of the scheduler, whose database is on the same disk. */
   readonly host?: Pick<SchedulerHost, 'member'> | undefined;
   readonly onWait?: WaitListener | undefined;
+  readonly machines?: readonly AnyMachineDefinition[] | undefined;
+  readonly onMachineWarning?: ((warning: MachineWarning) => void) | undefined;
   readonly onArchiveWarning?: ((text: string, kind: 'behind' | 'note') => void) | undefined;
   /** Gives up waiting for the scheduler. */
   readonly signal: AbortSignal;
@@ -196,15 +203,18 @@ export function storageOf({
   config,
   databases,
   directory,
+  machines,
+  onMachineWarning,
   runtime,
-}: Pick<StoreParts, 'config' | 'databases' | 'directory' | 'runtime'>) {
+}: Pick<StoreParts, 'config' | 'databases' | 'directory' | 'machines' | 'onMachineWarning' | 'runtime'>) {
+  const coordination = config.coordination === 'on' ? [coordinationMachineOf(config)] : [];
   return {
     runtime,
     config: raftStoreConfigOf(config),
     kvEngine: databases.kv,
     raftEngine: databases.raft,
     snapshotDirectory: directory.snapshotPath,
-    machines: config.coordination === 'on' ? [coordinationMachineOf(config)] : [],
+    machines: [...coordination, createProgramMachines(machines, onMachineWarning)],
   };
 }
 

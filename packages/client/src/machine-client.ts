@@ -15,6 +15,8 @@ export interface MachineClientOptions extends ClusterReach {
   readonly config?: Partial<RawClientConfig>;
   /** Set by a caller that never changes a payload after passing it. Unless set, each payload is copied when the call is made. */
   readonly arePayloadsHandedOver?: boolean | undefined;
+  /** Set if the machine recognizes a call that it has had before. A call is then sent again when its outcome is unknown. */
+  readonly areCallsRepeatable?: boolean | undefined;
 }
 
 /** The options of a call of a machine. */
@@ -23,6 +25,8 @@ export interface MachineCallOptions extends RegionCallOptions {
   readonly isRead?: boolean | undefined;
   /** Of a read: whether any replica may answer. The answer is as fresh as the leader's. */
   readonly readPreference?: ReadPreference | undefined;
+  /** Called for each attempt whose outcome is unknown. */
+  readonly onUnknownOutcome?: (() => void) | undefined;
 }
 
 /** The options of following a machine. */
@@ -76,8 +80,10 @@ class RoutingMachineClient implements MachineClient {
 
   constructor(options: MachineClientOptions) {
     const { key, runtime } = options;
-    // A call sent twice would count twice, however the caller's records are made.
-    const config = resolveRawClientConfig({ ...options.config, retryUnknownWrites: false });
+    const config = resolveRawClientConfig({
+      ...options.config,
+      retryUnknownWrites: options.areCallsRepeatable === true,
+    });
     this.#key = copyBytes(key);
     this.#own = options.arePayloadsHandedOver === true ? (payload) => payload : copyBytes;
     this.#runtime = runtime;
@@ -89,12 +95,13 @@ class RoutingMachineClient implements MachineClient {
   async call(given: Uint8Array, options: MachineCallOptions = {}): Promise<Uint8Array> {
     const payload = this.#own(given);
     const key = this.#key;
-    const { isRead = false, readPreference } = options;
+    const { isRead = false, onUnknownOutcome, readPreference } = options;
     const { response } = await this.#routing.caller.call(
       {
         name: isRead ? 'machine read' : 'machine call',
         key,
         isWrite: !isRead,
+        onUnknownOutcome,
         method: flotillapb.Machines.call,
         readPreference,
         build: (context) => flotillapb.MachineCallRequest.create({ context, key, payload, isRead }),

@@ -135,6 +135,7 @@ export { encodeStructured, structuredText, textOfValue } from './values/structur
 export { temporalOfOperand } from './values/temporal-operand.ts';
 export { decodeTuple, encodeTuple, type TupleKey } from './values/tuple-key.ts';
 export { bytesOfText, type ValueCodec } from './values/value-codec.ts';
+export { isOfBuiltIn, isPlainArray, pathOf, strayKeyOf } from './values/value-flaw.ts';
 export type { InputOf, OutputOf, ValueSchema } from './values/value-schema.ts';
 export { ChangeFeeds } from './watch/change-feed.ts';
 export { hearRetries } from './watch/collection-watch.ts';

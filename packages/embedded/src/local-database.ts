@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LocalStore } from '@flotilla/client';
 import { createCoordinationMachine } from '@flotilla/coordination/machine';
+import { type AnyMachineDefinition, createProgramMachines } from '@flotilla/coordination/program-machine';
 import { restoreNames } from '@flotilla/engine';
 import { flotillapb } from '@flotilla/protocol';
 import {
@@ -21,6 +22,7 @@ import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/s
 import { awaitFirstLeaders } from './first-leaders.ts';
 import type { LocalArchive, LocalArchiveOptions } from './local-archive.ts';
 import { LocalUpkeep } from './local-upkeep.ts';
+import { MachineSettling, warnOfMachine } from './machine-settling.ts';
 
 /** The store and the scheduler of a cluster of one, as their clients need them. */
 export interface LocalDatabase {
@@ -54,6 +56,7 @@ export interface LocalDatabase {
 /** How a database in this process is used. */
 export type LocalUse = Pick<LocalNodeOptions, 'catchesUp' | 'mayMark' | 'onShortage' | 'servesOnlyThisProcess'> & {
   readonly clientName?: string | undefined;
+  readonly machines?: readonly AnyMachineDefinition[] | undefined;
 };
 
 /**
@@ -64,11 +67,14 @@ export type LocalUse = Pick<LocalNodeOptions, 'catchesUp' | 'mayMark' | 'onShort
 export async function openLocalDatabase(
   directory: string | undefined,
   versionLifetimeMs?: number,
-  { clientName = '', ...use }: LocalUse = {},
+  { clientName = '', machines: definitions = [], ...use }: LocalUse = {},
 ): Promise<LocalDatabase> {
   const runtime = createSystemRuntime({ logger: silentLogger, unref: true, clientName });
   let shortRuns: LocalNode['shortRuns'];
-  const machines = [createCoordinationMachine({}, undefined, () => shortRuns?.notes)];
+  const machines = [
+    createCoordinationMachine({}, undefined, () => shortRuns?.notes),
+    createProgramMachines(definitions, warnOfMachine),
+  ];
   const storeConfig = { maxKeyBytes: maxRecordKeyBytes };
   const node = await keepingAlive(
     runtime,
@@ -96,12 +102,15 @@ export async function openLocalDatabase(
     isOfDeadProcess: predecessors?.isOfDeadProcess,
   };
   const upkeep = new LocalUpkeep({ node, transactions, localStore, runtime, archive: () => archive });
+  const settling = directory && definitions.length > 0 ? new MachineSettling(store, runtime) : undefined;
   const closeNode = async (): Promise<void> => {
+    settling?.close();
     await transactions.whenClosed();
     return node.close();
   };
   const close = async (completes: boolean): Promise<void> => {
     await upkeep.close();
+    if (completes) await settling?.settle();
     try {
       await archive?.close({ completes });
     } finally {
@@ -133,21 +142,22 @@ export async function openLocalDatabase(
     metrics: async () =>
       (await import('./store-metrics.ts')).storeMetrics(store, transactions, archive?.status.bind(archive), runtime),
     startArchive: (options, isChecked) => keepingAlive(runtime, startArchive(options, isChecked)),
-    async beginServing() {
-      if (directory === undefined || !existsSync(join(directory, restoreNames.unused))) return;
-      try {
-        await rm(join(directory, restoreNames.unused));
-        await syncDirectory(directory);
-      } catch (error) {
+    beginServing: () =>
+      noteServing(directory).catch(async (error: unknown) => {
         await archive?.close({ completes: false });
         await keepingAlive(runtime, closeNode());
         throw error;
-      }
-    },
+      }),
     inherit: async (timestampMs, formerClusterIds) => node.inherit?.(timestampMs, formerClusterIds),
     abandon: () => keepingAlive(runtime, close(false)),
     close: () => keepingAlive(runtime, close(true)),
   };
+}
+
+async function noteServing(directory: string | undefined): Promise<void> {
+  if (directory === undefined || !existsSync(join(directory, restoreNames.unused))) return;
+  await rm(join(directory, restoreNames.unused));
+  await syncDirectory(directory);
 }
 
 /** A trial copy confirms a flush, since none of its writes belongs in the archive. */

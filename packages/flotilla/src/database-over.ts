@@ -1,6 +1,7 @@
 import { createRawClient, resolveRawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRoutes, prepareRoutes } from '@flotilla/client/routing';
 import { coordinatorOver, type SessionList } from '@flotilla/coordination';
+import { MachineCaller } from '@flotilla/coordination/program-machine';
 import { CloseWaits, type Milliseconds } from '@flotilla/runtime';
 import { createTransactionClient, homeOf, refusalInClosure, type TransactionClient } from '@flotilla/transaction';
 import { Database, type DatabaseParts } from './database.ts';
@@ -62,6 +63,7 @@ export function databaseOver(
     },
     coordinate: () =>
       coordinatorOver({ ...shared, checkConfigWrite, closeWaits, maxWaitMs, schedulers, sessions, timeoutMs }),
+    callMachines: () => new MachineCaller({ ...shared, maxWaitMs, timeoutMs }),
     cluster: shared,
     closeWaits,
     observe,

@@ -8,6 +8,12 @@ import type {
   Election,
   ServiceRegistry,
 } from '@flotilla/coordination';
+import {
+  type AnyMachineDefinition,
+  type MachineCaller,
+  MachineHandle,
+  type Machine as MachineOf,
+} from '@flotilla/coordination/program-machine';
 import { prefixEnd } from '@flotilla/region';
 import {
   type CloseOptions,
@@ -36,6 +42,7 @@ import {
   type MigrationSteps,
   type QueueCalls,
   type QueueFactory,
+  refusalInClosure,
   refuseInClosures,
   type SnapshotOptions,
   type TransactionBody,
@@ -119,6 +126,8 @@ export interface DatabaseParts {
   readonly transact: <Encoding extends TransactionEncoding>(
     encoding: Encoding,
   ) => TransactionClient<DataOf<Encoding>> & QueueCalls & ChangeCalls;
+  /** Creates the client of programs' machines. Called on first use. */
+  readonly callMachines: () => MachineCaller;
   readonly cluster: ClusterAccess;
   /** The metrics of the store in Prometheus's text format, where no node serves them. */
   readonly storeMetrics?: ((signal: AbortSignal) => Promise<string>) | undefined;
@@ -178,6 +187,7 @@ export class Database implements AsyncDisposable {
   readonly #closing = new AbortController();
   readonly #singleClose: SingleClose;
   #coordinator: Coordinator | undefined;
+  #machineCaller: MachineCaller | undefined;
   #textTransactions: (TransactionClient<string> & QueueCalls & ChangeCalls) | undefined;
   #byteTransactions: TransactionClient<Uint8Array> | undefined;
 
@@ -293,6 +303,21 @@ export class Database implements AsyncDisposable {
    */
   migrate(steps: MigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {
     return this.#transact().migrate(steps, options);
+  }
+
+  /**
+   * One instance of a machine, which its first command makes. A name in the place of the definition does the same without types. This makes no call.
+   *
+   * @throws {ClientError} with code `invalidArgument` for an id that is no string of 1 to 512 bytes.
+   */
+  machine<Definition extends AnyMachineDefinition>(definition: Definition, id: string): Database.Machine<Definition>;
+  machine(name: string, id: string): Database.Machine;
+  machine(machine: AnyMachineDefinition | string, id: string): unknown {
+    this.#machineCaller ??= this.#closedIfLate(this.#parts.callMachines());
+    return new MachineHandle(this.#machineCaller, machine, id, (call) => {
+      const refusal = refusalInClosure(this.#home, call);
+      if (refusal !== undefined) throw refusal;
+    });
   }
 
   /** Locks that exclude each other across processes. */
@@ -418,6 +443,7 @@ export class Database implements AsyncDisposable {
     } finally {
       const cleanUp = closing.step(cleaningUp);
       await Promise.all([this.#textTransactions?.close(cleanUp), this.#byteTransactions?.close(cleanUp)]);
+      await this.#machineCaller?.close();
       await this.#parts.client.close();
     }
   }
@@ -438,6 +464,8 @@ export declare namespace Database {
   type Indexes<Value = unknown> = received.Indexes<Value>;
   /** What `db.queue` gives. */
   type Queue<Value = unknown, Input = Value> = received.Queue<Value, Input>;
+  /** What `db.machine` returns. With the type of a definition, such as `typeof book`, it knows the commands and queries. */
+  type Machine<Definition = unknown> = MachineOf<Definition>;
   /** What `queue.work` gives. */
   type Worker = received.Worker;
   /** What the function of `db.transaction` gets. A transaction from `db.begin` is one too. */

@@ -27,6 +27,16 @@ export type {
   TypedConfigValue,
   TypedConfigWatch,
 } from '@flotilla/coordination';
+export {
+  type AnyMachineDefinition,
+  defineMachine,
+  type MachineCallOptions,
+  type MachineContext,
+  type MachineDefinition,
+  MachineError,
+  type MachineErrorCode,
+  type MachineWatchOptions,
+} from '@flotilla/coordination/program-machine';
 export { type CloseOptions, FlotillaError } from '@flotilla/runtime';
 export type { IndexLookups, NoClear } from '@flotilla/transaction';
 export {

@@ -6,6 +6,7 @@ import type { NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption } from './database-over.ts';
+import type { MachinesOption } from './machines-option.ts';
 import type { WaitLimits } from './node-wait.ts';
 import type { ObserveOptions } from './observe-options.ts';
 import { refuseUnsetArchive } from './unset-archive.ts';
@@ -14,12 +15,12 @@ import type { LifetimeOption } from './version-lifetime.ts';
 /** Opens a cluster of one inside this process, in a directory or in memory. */
 export async function openAlone(
   directory: string | undefined,
-  options: LifetimeOption & NameOption & WaitLimits & WaitOption & ObserveOptions,
+  options: LifetimeOption & MachinesOption & NameOption & WaitLimits & WaitOption & ObserveOptions,
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
   if (directory !== undefined) await refuseOtherOwner(directory);
-  const alone = { catchesUp: true, clientName: options.name, servesOnlyThisProcess: true };
+  const alone = { catchesUp: true, clientName: options.name, machines: options.machines, servesOnlyThisProcess: true };
   const local = await openSupervisedDatabase(directory, options.versionLifetimeMs, alone).catch(adviseSharing);
   await local.whenLeading();
   if (archive !== undefined) await local.startArchive(archive, true);

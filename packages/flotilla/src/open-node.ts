@@ -3,6 +3,7 @@ import type { NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption, warnOfClose } from './database-over.ts';
+import type { MachinesOption } from './machines-option.ts';
 import { NodeWait, type WaitLimits } from './node-wait.ts';
 import type { ObserveOptions } from './observe-options.ts';
 import { refuseUnsetArchive } from './unset-archive.ts';
@@ -30,7 +31,7 @@ const unused = '127.0.0.1:0';
 /** Starts a storage node on a directory, and gives the database of its cluster. Closing the database ends the node. */
 export async function openNode(
   dataDir: string,
-  options: NameOption & NodeOptions & WaitLimits & WaitOption & ObserveOptions & LifetimeOption,
+  options: MachinesOption & NameOption & NodeOptions & WaitLimits & WaitOption & ObserveOptions & LifetimeOption,
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
@@ -51,6 +52,8 @@ export async function openNode(
     signal: wait.signal,
     onWait: (waitsFor) => wait.begin(waitsFor),
     onStopWarning: (text) => warnOfClose(`Closed ${dataDir}: ${text}`),
+    machines: options.machines,
+    onMachineWarning: ({ code, message }) => process.emitWarning(message, { type: 'FlotillaWarning', code }),
     onArchiveWarning: (text, kind) => {
       process.emitWarning(text, { type: 'FlotillaWarning', code: archiveWarningCodes[kind] });
     },

@@ -4,6 +4,7 @@ import type { NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption } from './database-over.ts';
+import type { MachinesOption } from './machines-option.ts';
 import type { WaitLimits } from './node-wait.ts';
 import type { ObserveOptions } from './observe-options.ts';
 import { refuseUnsetArchive } from './unset-archive.ts';
@@ -15,7 +16,8 @@ const warnAfterMs = 10_000;
 /** Opens a directory that other processes may have open too. `timeoutMs` is the default timeout of calls. */
 export async function openShared(
   path: string,
-  options: NameOption &
+  options: MachinesOption &
+    NameOption &
     WaitLimits &
     WaitOption &
     ObserveOptions &
@@ -31,6 +33,7 @@ export async function openShared(
     runtime,
     archive,
     signal,
+    machines: options.machines,
     versionLifetimeMs: options.versionLifetimeMs,
     timeoutMs,
     openTimeoutMs: hold ? timeoutMs : (options.timeoutMs ?? Number.POSITIVE_INFINITY),

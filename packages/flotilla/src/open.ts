@@ -1,4 +1,5 @@
 import { CancelledError, namingCaller, resolveRawClientConfig } from '@flotilla/client';
+import { checkDefinitions } from '@flotilla/coordination/program-machine';
 import { guardWorkerThreads, type Milliseconds, optionCheck } from '@flotilla/runtime';
 import type { ArchiveOptions } from './archive-options.ts';
 import { checkName, type NameOption } from './client-name.ts';
@@ -6,6 +7,7 @@ import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import type { WaitOption } from './database-over.ts';
 import { directoryOf } from './directory-argument.ts';
+import type { MachinesOption } from './machines-option.ts';
 import { checkObserveOptions, type ObserveOptions, observeOptions } from './observe-options.ts';
 import { type NodeOptions, openNode } from './open-node.ts';
 import { checkLifetime, type LifetimeOption } from './version-lifetime.ts';
@@ -14,7 +16,13 @@ import { checkLifetime, type LifetimeOption } from './version-lifetime.ts';
 guardWorkerThreads();
 
 /** How a database is opened. */
-export interface OpenOptions extends LifetimeOption, NameOption, NodeOptions, ObserveOptions, WaitOption {
+export interface OpenOptions
+  extends LifetimeOption,
+    MachinesOption,
+    NameOption,
+    NodeOptions,
+    ObserveOptions,
+    WaitOption {
   /**
    * The default timeout of calls, which defaults to 10,000 ms. If it is given, it is also the longest that `open` waits for other nodes,
    * or with `hold: false` for a holder.
@@ -49,6 +57,7 @@ const checkOptions = optionCheck<OpenOptions>('open', {
   shared: true,
   hold: true,
   archive: true,
+  machines: true,
   versionLifetimeMs: true,
   listen: true,
   ...needingListen,
@@ -88,6 +97,7 @@ async function openDatabase(directory: string | undefined, options: OpenOptions,
   resolveRawClientConfig({ requestTimeoutMs: timeoutMs, maxWaitMs: options.maxWaitMs });
   checkLifetime(options);
   checkName(options);
+  if (options.machines !== undefined) checkDefinitions(options.machines);
   checkObserveOptions(options);
   const { hold = true, listen, shared = false } = options;
   if (typeof shared !== 'boolean') throw new TypeError(`shared must be true or false; got ${typeof shared}`);

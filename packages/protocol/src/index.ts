@@ -11,6 +11,7 @@ export * as etcdserverpb from './generated/etcdserverpb.ts';
 export * as flotillapb from './generated/flotillapb.ts';
 export * as healthpb from './generated/healthpb.ts';
 export * as kvrpcpb from './generated/kvrpcpb.ts';
+export * as machinepb from './generated/machinepb.ts';
 export * as metapb from './generated/metapb.ts';
 export * as mvccpb from './generated/mvccpb.ts';
 export * as raft_cmdpb from './generated/raft-cmdpb.ts';

@@ -19,6 +19,7 @@ const protoDirectory = join(dirname(fileURLToPath(import.meta.url)), '..', 'prot
 const packages = [
   'authpb',
   'coordinationpb',
+  'machinepb',
   'coprocessor',
   'eraftpb',
   'errorpb',

@@ -53,4 +53,4 @@ export type { LogGap, RaftStorage } from './storage.ts';
 export { confStateOf, emptyMembership, type Membership, membershipOf, voterIds } from './tracker/membership.ts';
 export type { ProgressState } from './tracker/progress.ts';
 export { ProgressTracker } from './tracker/progress-tracker.ts';
-export { fromWireEntry, fromWireMessage, toWireEntry, toWireMessage } from './wire-message.ts';
+export { fromWireEntry, fromWireMessage, isForwarded, toWireEntry, toWireMessage } from './wire-message.ts';

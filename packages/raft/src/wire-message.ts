@@ -5,6 +5,8 @@ const { EntryType: WireEntryType, MessageType: Wire } = eraftpb;
 
 /** Message types that travel between stores; the others stay within a peer. */
 const wireTypes: readonly (readonly [MessageType, eraftpb.MessageType])[] = [
+  ['MsgProp', Wire.MsgPropose],
+  ['MsgTransferLeader', Wire.MsgTransferLeader],
   ['MsgApp', Wire.MsgAppend],
   ['MsgAppResp', Wire.MsgAppendResponse],
   ['MsgVote', Wire.MsgRequestVote],
@@ -66,6 +68,11 @@ export function fromWireMessage(message: eraftpb.Message): Message | undefined {
     context: message.context.length === 0 ? undefined : message.context,
     responses: [],
   };
+}
+
+/** Whether a follower has passed the message on for its caller. An owner that checks commands before it proposes them has to drop these. */
+export function isForwarded({ type }: Message): boolean {
+  return type === 'MsgProp' || type === 'MsgTransferLeader';
 }
 
 const empty = new Uint8Array(0);

@@ -26,9 +26,12 @@ export type {
   MachineNotes,
   MachineReader,
   MachineSubscription,
+  PreparedCall,
   RegionMachine,
+  RegionMachineFamily,
   RegionMachineHost,
   RegionMachineKind,
+  RegionMachineList,
 } from './machine/region-machine.ts';
 export type { SubscribeOutcome } from './machine/region-machines.ts';
 export type { StoreMetricsSnapshot } from './metrics.ts';

@@ -11,7 +11,7 @@ import type { RaftStoreConfig } from './config.ts';
 import type { Inconsistency } from './consistency/inconsistency.ts';
 import type { CpuGauge } from './cpu/cpu-gauge.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
-import type { RegionMachineKind } from './machine/region-machine.ts';
+import type { RegionMachineList } from './machine/region-machine.ts';
 import type { StoreMetricsSnapshot } from './metrics.ts';
 import type { ReplicaViewOutcome } from './replica-view.ts';
 import type { SnapshotDirectory } from './snapshot/snapshot-directory.ts';
@@ -57,6 +57,8 @@ export interface RaftStore extends Required<RaftStoreHandle> {
   suspect(storeId: number): void;
   /** Says that this store is about to close. From now on other stores hand it no leadership, and its replicas campaign last. */
   announceStop?(): void;
+  /** Has the machines that this store leads do their last work before a stop; `undefined` if there is none. The signal ends the waiting, and calls the stop off. */
+  settleMachines?(signal: AbortSignal): Promise<unknown> | undefined;
   /**
    * Does the periodic duties now, for a process that may end before their turn: those of the state machines, the compaction of long logs,
    * and giving space back. `beforeCompaction` lets an archive read the logs first. The signal ends the work after the present step. Never rejects.
@@ -107,7 +109,7 @@ export interface OpenRaftStoreOptions {
   /** Whether snapshots and split checks work on threads that open the same kv database (by default), or in this thread. */
   readonly taskWorkers?: 'inline' | 'thread' | undefined;
   /** The state machines that replicas of this cluster have, the same on all of its stores; none unless given. */
-  readonly machines?: readonly RegionMachineKind[] | undefined;
+  readonly machines?: RegionMachineList | undefined;
   /** For simulations: gives each handler of an inline worker a `HandlerLife`, which can end the handler in the middle of a task. */
   readonly createTaskLife?: ((worker: string) => HandlerLife) | undefined;
   /** Called once with the reason why the store had to stop; the process should end rather than go on without it. */

@@ -194,12 +194,13 @@ export class RunningStore implements RaftStore {
   }
 
   #newViewCalls(peer: Peer): ViewCalls {
-    const { raftWorker } = this.#wiring;
+    const { machines, raftWorker } = this.#wiring;
     const calls: ViewCalls = {
       confirmAtOnce: () => this.#soleReads.admits(peer),
       getMany: (family, keys) => this.#options.kvEngine.getMany(keys.map((key) => dataKey(family, key))),
       keysWrittenSince: this.#keysWrittenSince,
-      readLog: (since, maxBytes) => readLog(raftWorker.peers, peer, since, maxBytes),
+      readLog: (since, maxBytes) =>
+        readLog(raftWorker.peers, peer, since, maxBytes, machines.get(peer.regionId)?.recentWrites),
       openSnapshot: (startKey, endKey) => peer.context.regionSnapshots.open(peer.region, peer.flow, startKey, endKey),
       announceApplied: () => raftWorker.tell(peer.regionId, { type: 'commitAwaited' }),
     };
@@ -285,6 +286,15 @@ export class RunningStore implements RaftStore {
 
   purgeFiles(request: flotillapb.PurgeFilesRequest): flotillapb.PurgeFilesResponse {
     return this.#purges.ask(request);
+  }
+
+  settleMachines(signal: AbortSignal): Promise<unknown> | undefined {
+    if (this.health.value.status !== 'serving') return undefined;
+    const { machines, raftWorker } = this.#wiring;
+    const work = [...raftWorker.peers.values()].flatMap(
+      ({ leadership, regionId }) => (leadership && machines.get(regionId)?.beforeStop(leadership, signal)) ?? [],
+    );
+    return work.length === 0 ? undefined : Promise.allSettled(work);
   }
 
   transferLeadershipAway(signal: AbortSignal): Promise<void> {

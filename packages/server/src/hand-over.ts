@@ -24,6 +24,8 @@ export async function handOver(
   signal?: AbortSignal,
 ): Promise<boolean> {
   using deadline = new Deadline(runtime, { signal, timeoutMs });
+  const settling = store.settleMachines?.(deadline.signal);
+  if (settling !== undefined) await settling;
   store.announceStop?.();
   // This node may be the last, or the only one.
   await untilAborted(archive.finish(timeoutMs / 3), signal).catch(() => {});

@@ -11,6 +11,8 @@ const minute = 60_000;
 const outputs: Readonly<Record<string, string>> = {
   'README.md 1': "{ name: 'Ada', email: 'ada@example.org' }\nwelcome, ada@example.org\n",
   'README.md 3': 'Endurance\n',
+  'README.md 4': '1\n',
+  'packages/flotilla/docs/machines.md 1': '1\nhall.reserve: A1 is taken\nAda\n',
   'packages/flotilla/docs/changes.md 1': 'channel deck has 1\nmessage 1 says ahoy\n',
   'packages/flotilla/docs/collections.md 1': '1042 Endurance\n',
   'packages/flotilla/docs/collections.md 2': "{ name: 'Rope', cents: 1250, sold: 0 }\n",

@@ -65,6 +65,8 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
     'raftstore',
     'scheduler-client',
     'client',
+    'txn-format',
+    'collection',
     'server',
   ],
   archive: [

@@ -26,6 +26,7 @@ const edges = [
   'packages/embedded/src/shared/shared-directory.ts',
   'packages/embedded/src/archived-directory.ts',
   'packages/embedded/src/local-archive.ts',
+  'packages/embedded/src/machine-settling.ts',
   'packages/embedded/src/restore-directory.ts',
 ];
 

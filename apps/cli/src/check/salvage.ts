@@ -1,4 +1,5 @@
 import { createCoordinationMachine } from '@flotilla/coordination/machine';
+import { createProgramMachines } from '@flotilla/coordination/program-machine';
 import { dataRange, dataRanges, userKey } from '@flotilla/engine';
 import { type metapb, physicalPartOf } from '@flotilla/protocol';
 import { gapsBetween, type ReplayedRegion, type ReplayOptions, replayLogs } from '@flotilla/raftstore';
@@ -46,7 +47,7 @@ export async function salvage(
       kvEngine: await copy.open('kv'),
       raftEngine: await copy.open('log'),
       replicas,
-      machines: [createCoordinationMachine()],
+      machines: [createCoordinationMachine(), createProgramMachines()],
       runtime: context.runtime,
       upTo,
       areStatesDoubtful: areRecordsDoubtful,

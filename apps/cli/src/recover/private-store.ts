@@ -1,5 +1,6 @@
 import type { ClusterReach } from '@flotilla/client/routing';
 import { createCoordinationMachine } from '@flotilla/coordination/machine';
+import { createProgramMachines } from '@flotilla/coordination/program-machine';
 import { type Runtime, silentLogger } from '@flotilla/runtime';
 import { openLocalNode } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
@@ -19,7 +20,7 @@ export async function withPrivateStore<T>(
     runtime,
     dataDirectory,
     isCopy: true,
-    machines: [createCoordinationMachine()],
+    machines: [createCoordinationMachine(), createProgramMachines()],
     storeConfig: { maxKeyBytes: maxRecordKeyBytes },
   });
   const { kvEngine, schedulerClient, store } = node;

@@ -5,8 +5,18 @@
 // Invariants:
 // - The blocks that were given up to the end of a read have every write that was acknowledged before the read began.
 // - Of the blocks that name a key, the last has the newest value. So the regions are read one after the other.
+// - The records of a program's machine are those of one entry at the end of a read. So the writes made during a copy are read after it.
 import { flotillapb, type kvrpcpb, type metapb } from '@flotilla/protocol';
-import { compareKeys, endsAfter, epochOf, isSameEpoch, type KeyRange, overlap, successorOf } from '@flotilla/region';
+import {
+  compareKeys,
+  endsAfter,
+  epochOf,
+  groupOfRange,
+  isSameEpoch,
+  type KeyRange,
+  overlap,
+  successorOf,
+} from '@flotilla/region';
 import { poll, retryPolicies } from '@flotilla/runtime';
 import { RegionRequests } from '@flotilla/txn-client';
 import { rawFamilies, rawRanges } from '../raw-keys.ts';
@@ -60,7 +70,7 @@ export class RawReader {
   async #readRegion(key: Uint8Array, before: LogPositions, take: TakeRawChanges | undefined) {
     const { limits, runtime, signal } = this.#parts;
     const { readRawChanges } = flotillapb.Commits;
-    let last: { region: metapb.Region; logRegionId: number; logIndex: number; goal: number } | undefined;
+    let last: { region: metapb.Region; logRegionId: number; logIndex: number; goal: number | undefined } | undefined;
     const build = (context: kvrpcpb.Context, region: metapb.Region): flotillapb.ReadRawChangesRequest => {
       const { logIndex, logRegionId } = last?.region.id === region.id ? last : before.of(region);
       const ranges = rawRanges.filter((range) => overlap(range, region));
@@ -72,7 +82,8 @@ export class RawReader {
       const same =
         last?.region.id === region.id && isSameEpoch(epochOf(last.region), epochOf(region)) ? last : undefined;
       // The region has yet to apply its next entry.
-      if (same?.logRegionId === response.logRegionId && same.logIndex === response.logIndex) return undefined;
+      const isSamePlace = same?.logRegionId === response.logRegionId && same.logIndex === response.logIndex;
+      if (isSamePlace && same.goal !== undefined) return undefined;
       return { ...response, region, goal: same?.goal ?? response.commitIndex };
     };
     do {
@@ -85,8 +96,9 @@ export class RawReader {
         if (changes.length > 0) await take(flotillapb.RawChanges.create({ changes }));
         for (const range of unknownRanges) await this.#copy(range, take);
       }
-      last = reached;
-    } while (last.logRegionId !== last.region.id || last.logIndex < last.goal);
+      const isFuzzy = take !== undefined && unknownRanges.length > 0 && groupOfRange(reached.region) !== undefined;
+      last = isFuzzy ? { ...reached, goal: undefined } : reached;
+    } while (last.logRegionId !== last.region.id || last.goal === undefined || last.logIndex < last.goal);
     return { index: last.logIndex, region: last.region };
   }
 

@@ -3,6 +3,7 @@ import type { LocalSender, LocalStream } from '@flotilla/client';
 import { flotillapb } from '@flotilla/protocol';
 import { type CloseOptions, Closing, nextTurn, type Runtime } from '@flotilla/runtime';
 import { openSupervisedDatabase, type SupervisedDatabase } from '../database-supervisor.ts';
+import type { LocalUse } from '../local-database.ts';
 import { serveFrames } from './framed-protocol.ts';
 import { type Greeting, type Identity, type SchedulerCall, schedulerCalls } from './question.ts';
 import { type Holder, ServedClient } from './served-client.ts';
@@ -53,11 +54,17 @@ export class ServerTransport implements Holder {
     prepare?: (local: SupervisedDatabase) => Promise<void>,
     versionLifetimeMs?: number,
     isTakeover = false,
+    machines?: LocalUse['machines'],
   ): Promise<ServerTransport> {
     const clientName = runtime.describeClient?.().name;
     let hasOnlyUpgradedPeers = (): boolean => false;
     const mayMark = (): boolean => onRelief === undefined && (!isTakeover || hasOnlyUpgradedPeers());
-    const local = await openSupervisedDatabase(directory, versionLifetimeMs, { catchesUp: true, clientName, mayMark });
+    const local = await openSupervisedDatabase(directory, versionLifetimeMs, {
+      catchesUp: true,
+      clientName,
+      machines,
+      mayMark,
+    });
     await prepare?.(local);
     await local.beginServing();
     const transport = new ServerTransport(local, runtime, onRelief);

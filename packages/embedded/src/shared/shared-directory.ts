@@ -9,6 +9,7 @@ import {
   type LocalStore,
   type LocalStream,
 } from '@flotilla/client';
+import type { AnyMachineDefinition } from '@flotilla/coordination/program-machine';
 import { EngineError } from '@flotilla/engine';
 import {
   type CloseOptions,
@@ -51,6 +52,8 @@ export interface SharingOptions {
   readonly archive?: LocalArchiveOptions | undefined;
   /** The lifetime of old versions, which is set before any are collected if the opening makes this process the holder. */
   readonly versionLifetimeMs?: number | undefined;
+  /** The machines that this process runs while it holds the directory. */
+  readonly machines?: readonly AnyMachineDefinition[] | undefined;
 }
 
 /** What each holder in this process does when the process has nothing left to do. One listener serves them all. */
@@ -72,6 +75,7 @@ export class SharedDirectory implements LocalStore {
   readonly #timeoutMs: number;
   readonly #archive: LocalArchiveOptions | undefined;
   readonly #versionLifetimeMs: number | undefined;
+  readonly #machines: SharingOptions['machines'];
   readonly #closing = new AbortController();
   #role: SharingRole;
   /** The owner of the database, for whose sake this process of root's is a client. */
@@ -85,6 +89,7 @@ export class SharedDirectory implements LocalStore {
   private constructor(path: string, options: SharingOptions, owner: number | undefined) {
     const { archive, role, runtime, timeoutMs } = options;
     this.#versionLifetimeMs = options.versionLifetimeMs;
+    this.#machines = options.machines;
     this.#archive = archive;
     this.#path = path;
     this.#runtime = runtime;
@@ -242,6 +247,7 @@ export class SharedDirectory implements LocalStore {
         this.#startArchive,
         lifetimeMs,
         isTakeover,
+        this.#machines,
       );
     } catch (error) {
       if (hasCode(error, 'engineLocked')) return undefined;

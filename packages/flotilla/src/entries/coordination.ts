@@ -187,3 +187,4 @@ export {
   type WriteNote,
   watchConfig,
 } from '@flotilla/coordination';
+export { createProgramMachines, type MachineWarning } from '@flotilla/coordination/program-machine';

@@ -19,6 +19,7 @@ export {
   fromWireEntry,
   fromWireMessage,
   type HardState,
+  isForwarded,
   type LogGap,
   leaveJointChange,
   type Membership,

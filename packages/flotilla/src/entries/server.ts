@@ -7,6 +7,7 @@ export {
   createCommandProtocol,
   createCommandService,
   createLocalStore,
+  createMachineService,
   createRaftProtocol,
   createRawBatchService,
   createStoreCalls,

@@ -64,6 +64,13 @@ export function errorParts(): Record<string, string> {
       open: ['unavailable', 'cancelled', 'closed', 'unknown'],
       errorOf: (name) => new SchedulerError(name, ''),
     }),
+    machine: table(
+      ['code', 'meaning'],
+      meaningsIn('packages/coordination/src/program-machine/client/machine-error.ts').map(([name, meaning]) => [
+        code(name),
+        meaning,
+      ]),
+    ),
     backup: table(
       ['code', 'meaning'],
       meaningsIn('packages/archive/src/backup-error.ts').map(([name, meaning]) => [code(name), meaning]),

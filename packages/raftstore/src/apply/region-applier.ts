@@ -181,7 +181,7 @@ export class RegionApplier {
         `region ${this.regionId}: this store lacks the machine of a logged call`,
       );
     }
-    if (this.#kinds.ofRegion(this.#region) !== kind) return this.#refuse(entry, machineNotSplitOff(kind.name));
+    if (this.#kinds.ofRegion(this.#region) === undefined) return this.#refuse(entry, machineNotSplitOff(kind.name));
     const { machine } = this;
     assert(machine !== undefined, 'a region with the range of a machine has it', { regionId: this.regionId });
     const applied: AppliedCall[] = [];

@@ -5,7 +5,7 @@ import type { MachineKinds } from './machine-kinds.ts';
 
 /**
  * The error for a command that may not access its keys. A machine's keys are reached only by calls of that machine, and
- * only once its region is split off.
+ * only once its region is split off. `RegionMachineFamily` has the exceptions.
  */
 export function checkMachineKeys(
   operations: readonly Operation[],
@@ -18,16 +18,17 @@ export function checkMachineKeys(
       const kind = kinds.ofKey(operation.key);
       if (kind === undefined)
         return invalidRequest(`requests[${position}].key`, 'no machine of this store has the key');
-      if (kinds.ofRegion(region) !== kind) return machineNotSplitOff(kind.name);
+      if (kinds.ofRegion(region) === undefined) return machineNotSplitOff(kind.name);
       continue;
     }
     const owner = operation.type === 'snap' ? kinds.ofRegion(region) : kinds.ofKey(operation.key);
-    if (owner !== undefined) {
-      return invalidRequest(
-        `requests[${position}]`,
-        `the keys belong to the machine ${owner.name}, whose calls alone reach them`,
-      );
-    }
+    if (owner === undefined) continue;
+    const isRead = operation.type === 'get' || operation.type === 'snap';
+    if (kinds.isOfFamily(owner) && (isRead || kinds.ofRegion(region) === undefined)) continue;
+    return invalidRequest(
+      `requests[${position}]`,
+      `the keys belong to the machine ${owner.name}, whose calls alone reach them`,
+    );
   }
   return undefined;
 }

@@ -1,16 +1,19 @@
 import type { metapb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import type { RegionMachineKind } from './region-machine.ts';
+import type { RegionMachineFamily, RegionMachineKind, RegionMachineList } from './region-machine.ts';
 
 /** The kinds of machines that a store runs, by the keys that belong to them. */
 export class MachineKinds {
   readonly #kinds: readonly RegionMachineKind[];
+  readonly #families: readonly RegionMachineFamily[];
   readonly #boundaries: readonly Uint8Array[];
 
   /** @throws {InvariantError} when a range is empty or two overlap. */
-  constructor(kinds: readonly RegionMachineKind[]) {
-    this.#kinds = [...kinds].sort((left, right) => compareKeys(left.range.start, right.range.start));
+  constructor(list: RegionMachineList) {
+    this.#families = list.filter((one) => 'kindOf' in one);
+    const kinds = list.filter((one): one is RegionMachineKind => !('kindOf' in one));
+    this.#kinds = kinds.sort((left, right) => compareKeys(left.range.start, right.range.start));
     let before: RegionMachineKind | undefined;
     const boundaries: Uint8Array[] = [];
     for (const kind of this.#kinds) {
@@ -27,9 +30,11 @@ export class MachineKinds {
 
   /** The kind whose range is exactly the region's, which therefore has its machine. */
   ofRegion({ startKey, endKey }: metapb.Region): RegionMachineKind | undefined {
-    return this.#kinds.find(
-      ({ range }) => compareKeys(range.start, startKey) === 0 && compareKeys(range.end, endKey) === 0,
-    );
+    const kind = this.ofKey(startKey);
+    if (kind === undefined) return undefined;
+    return compareKeys(kind.range.start, startKey) === 0 && compareKeys(kind.range.end, endKey) === 0
+      ? kind
+      : undefined;
   }
 
   /** The kind that the key belongs to. */
@@ -38,11 +43,22 @@ export class MachineKinds {
       const { start, end } = kind.range;
       if (compareKeys(start, key) <= 0 && isBefore(key, end)) return kind;
     }
+    for (const family of this.#families) {
+      const kind = family.kindOf(key);
+      if (kind !== undefined) return kind;
+    }
     return undefined;
   }
 
-  /** Whether any key of the region belongs to a machine. */
-  overlaps({ startKey, endKey }: metapb.Region): boolean {
+  /** Whether a kind is one of a family. */
+  isOfFamily(kind: RegionMachineKind): boolean {
+    return !this.#kinds.includes(kind);
+  }
+
+  /** Whether the region has a machine, or has yet to be split for one that is of no family. */
+  overlaps(region: metapb.Region): boolean {
+    if (this.ofRegion(region) !== undefined) return true;
+    const { startKey, endKey } = region;
     return this.#kinds.some(({ range }) => isBefore(range.start, endKey) && isBefore(startKey, range.end));
   }
 
@@ -54,9 +70,11 @@ export class MachineKinds {
 
   /** The kind that a split at the keys would part. */
   partedBy(splitKeys: readonly Uint8Array[]): RegionMachineKind | undefined {
-    return this.#kinds.find(({ range }) =>
-      splitKeys.some((key) => compareKeys(range.start, key) < 0 && isBefore(key, range.end)),
-    );
+    for (const key of splitKeys) {
+      const kind = this.ofKey(key);
+      if (kind !== undefined && compareKeys(kind.range.start, key) < 0) return kind;
+    }
+    return undefined;
   }
 }
 

@@ -1,11 +1,15 @@
 import { dataKey, dataRange, type Engine, userKey, type WriteBatch } from '@flotilla/engine';
 import { isKeyInRegion } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
+import { MemberNotes } from './member-notes.ts';
+import { type MachineWrite, OpenWrites } from './open-writes.ts';
+import { RecentWrites } from './recent-writes.ts';
 import type {
   MachineBatch,
   MachineLeadership,
   MachineReader,
   MachineSubscription,
+  PreparedCall,
   RegionMachine,
   RegionMachineHost,
   RegionMachineKind,
@@ -31,6 +35,9 @@ export interface AppliedCall {
 /** The machine of one replica from its load to its close. */
 export class MachineReplica {
   readonly kind: RegionMachineKind;
+  readonly memberNotes = new MemberNotes();
+  readonly recentWrites = new RecentWrites();
+  readonly #openWrites = new OpenWrites();
   readonly #machine: RegionMachine;
   readonly #subscriptions = new Set<RevocableSubscription>();
   readonly #loading: Promise<void>;
@@ -40,7 +47,11 @@ export class MachineReplica {
 
   constructor(kind: RegionMachineKind, host: RegionMachineHost) {
     this.kind = kind;
-    this.#machine = kind.create(host);
+    const getSync = (key: Uint8Array): Uint8Array | undefined => {
+      const open = this.#openWrites.find(key);
+      return open === undefined ? host.reader.getSync(key) : open.value;
+    };
+    this.#machine = kind.create({ ...host, reader: { ...host.reader, getSync } });
     this.#loading = this.#machine.load().then(() => {
       this.#isLoaded = true;
     });
@@ -66,16 +77,35 @@ export class MachineReplica {
     return this.#loading;
   }
 
+  get note(): Uint8Array | undefined {
+    return this.isReady ? this.#machine.note : undefined;
+  }
+
+  /** By how much the replica on a store is known to be fitter to lead than this one. */
+  compareFitness(storeId: number): number {
+    const [own, other] = [this.note, this.memberNotes.of(storeId)];
+    if (own === undefined || other === undefined || this.#machine.fitnessOf === undefined) return 0;
+    return this.#machine.fitnessOf(other) - this.#machine.fitnessOf(own);
+  }
+
+  prepare(payload: Uint8Array, leadership: MachineLeadership): PreparedCall {
+    return this.#machine.prepare?.(payload, leadership) ?? { logged: payload };
+  }
+
   /** Applies a logged call, with its changes added to the store's batch. */
   *apply(payload: Uint8Array, index: number, batch: WriteBatch): Generator<void, AppliedCall, void> {
     assert(this.isReady, 'a machine is loaded before it is called', { machine: this.kind.name });
-    const changes = new RangeBatch(this.kind, batch);
+    const changes = new RangeBatch(this.kind, batch, (write) => {
+      this.#openWrites.add(write);
+      this.recentWrites.add(index, write);
+    });
     const steps = this.#machine.applyInSteps?.(payload, index, changes);
     const answer = steps === undefined ? this.#machine.apply(payload, index, changes) : yield* steps;
     return { answer, hasWritten: changes.count > 0, isReplaced: this.#machine.isReplaced === true };
   }
 
   written(): void {
+    this.#openWrites.clear();
     if (this.isReady) this.#machine.written();
   }
 
@@ -90,6 +120,10 @@ export class MachineReplica {
 
   async catchUp(leadership: MachineLeadership, signal: AbortSignal): Promise<void> {
     if (this.isReady) await this.#machine.catchUp?.(leadership, signal);
+  }
+
+  beforeStop(leadership: MachineLeadership, signal: AbortSignal): Promise<void> | undefined {
+    return this.isReady ? this.#machine.beforeStop?.(leadership, signal) : undefined;
   }
 
   subscribe(payload: Uint8Array): ReplicaSubscription {
@@ -137,19 +171,23 @@ async function* withUserKeys(
 class RangeBatch implements MachineBatch {
   readonly #kind: RegionMachineKind;
   readonly #batch: WriteBatch;
+  readonly #onWrite: (write: MachineWrite) => void;
   count = 0;
 
-  constructor(kind: RegionMachineKind, batch: WriteBatch) {
+  constructor(kind: RegionMachineKind, batch: WriteBatch, onWrite: (write: MachineWrite) => void) {
+    this.#onWrite = onWrite;
     this.#kind = kind;
     this.#batch = batch;
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
     this.#batch.put(this.#place(key), value);
+    this.#onWrite({ key, value });
   }
 
   delete(key: Uint8Array): void {
     this.#batch.delete(this.#place(key));
+    this.#onWrite({ key, value: undefined });
   }
 
   #place(key: Uint8Array): Uint8Array {

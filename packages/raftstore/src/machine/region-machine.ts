@@ -16,21 +16,36 @@ export interface RegionMachineKind {
   readonly range: { readonly start: Uint8Array; readonly end: Uint8Array };
   /** Whether a logged call deletes data, or prepares for that, and so is taken while disks are full. Must not throw. */
   freesSpace?(payload: Uint8Array): boolean;
+  /** Whether the leader's machine sees each call before it is logged, in `prepare`. */
+  readonly preparesCalls?: boolean;
   /** Makes the machine of a replica; `load` follows. */
   create(host: RegionMachineHost): RegionMachine;
 }
 
-/** The keys of the machine's range as they are in the database, without what is applied and not yet written. */
+/**
+ * Any number of kinds, which are known by their keys. The region of each is split off at its first call. Until then its keys are raw keys,
+ * so that a restore can write them. Afterwards they can still be read as such, so that an archive can copy them.
+ */
+export interface RegionMachineFamily {
+  /** The kind whose range has the key, if any. Different kinds have different names. Is asked for every key that is written, and must not throw. */
+  kindOf(key: Uint8Array): RegionMachineKind | undefined;
+}
+
+/** The machines that a store runs. */
+export type RegionMachineList = readonly (RegionMachineKind | RegionMachineFamily)[];
+
+/** The keys of the machine's range. */
 export interface MachineReader {
+  /** The value after all that this replica's calls have put into their batches, also the call under way. */
   getSync(key: Uint8Array): Uint8Array | undefined;
-  /** Pairs in key order from `start`, in non-empty arrays; as of the first one. */
+  /** Pairs in key order from `start`, in non-empty arrays; as of the first one, and without what was applied since the last `written`. */
   iterate(range: {
     readonly start: Uint8Array;
     readonly end?: Uint8Array | undefined;
   }): AsyncIterable<readonly { readonly key: Uint8Array; readonly value: Uint8Array }[]>;
 }
 
-/** The batch for an entry's changes, limited to the machine's range. It is written together with the applied index, and synced. */
+/** The batch for an entry's changes, limited to the machine's range. It keeps the bytes, is written together with the applied index, and is synced. */
 export interface MachineBatch {
   put(key: Uint8Array, value: Uint8Array): void;
   delete(key: Uint8Array): void;
@@ -74,13 +89,19 @@ export interface RegionMachineHost {
 /** Held by a replica that leads its region and has applied everything of earlier terms. */
 export interface MachineLeadership {
   readonly term: number;
+  /** The latest `note` of each other member, by its store; `undefined` for a member that has sent none lately. */
+  memberNotes?(): ReadonlyMap<number, Uint8Array | undefined>;
 }
+
+/** What is logged in the place of a call, or the answer to a call that is not logged. */
+export type PreparedCall = { readonly logged: Uint8Array } | { readonly answer: Uint8Array };
 
 /**
  * One replica's state machine. Called on the store's thread only, never while another call of it is under way, but for `load`
  * and subscriptions, which wait.
  *
- * Payloads come from clients: every method answers a malformed payload too. An error that a method throws is a defect, and stops the store.
+ * Payloads come from clients: every method answers a malformed payload too. An error that `read`, `prepare` or `subscribe` throws
+ * fails the caller. One that another method throws is a defect, and stops the store.
  */
 export interface RegionMachine {
   /**
@@ -88,6 +109,12 @@ export interface RegionMachine {
    * machine first, and another one loads what it brought.
    */
   load(): Promise<void>;
+  /** For a kind that `preparesCalls`. It may add what only the leader decides, such as the time. The machine's own proposals pass it too. */
+  prepare?(payload: Uint8Array, leadership: MachineLeadership): PreparedCall;
+  /** What this replica tells the other members of itself, every few ticks. */
+  readonly note?: Uint8Array;
+  /** How well a replica with this note could lead. A leader hands over to a member with a higher number, and refuses to do so to one with a lower. */
+  fitnessOf?(note: Uint8Array): number;
   /**
    * Applies a logged call and returns its answer. Calls of one entry share its index.
    *
@@ -113,6 +140,8 @@ export interface RegionMachine {
   tick(leadership: MachineLeadership | undefined): void;
   /** Does now what the next ticks of a leader would begin, and resolves when that is done. The signal ends the waiting. */
   catchUp?(leadership: MachineLeadership, signal: AbortSignal): Promise<void>;
+  /** Does a leader's last work before its store stops, or returns `undefined` if there is none. The signal ends the waiting, and calls the stop off. */
+  beforeStop?(leadership: MachineLeadership, signal: AbortSignal): Promise<void> | undefined;
   /** Follows the machine from now on, or from the point of its history that the payload names. */
   subscribe(payload: Uint8Array): MachineSubscription;
   /** The replica goes, its data are about to be replaced, or its store ends: subscriptions end. Nothing follows. */

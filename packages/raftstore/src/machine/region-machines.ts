@@ -5,14 +5,15 @@ import type { Runtime } from '@flotilla/runtime';
 import type { CommandResult } from '../command-result.ts';
 import { invalidRequest, machineNotHere, serverIsBusy } from '../region-error.ts';
 import { CacheFile } from './cache-file.ts';
+import { refusalAfterThrow } from './call-answer.ts';
 import { MachineKinds } from './machine-kinds.ts';
 import { createMachineReader, MachineReplica, type ReplicaSubscription } from './machine-replica.ts';
 import { notesFile } from './notes-file.ts';
-import type { MachineCache, MachineNotes, RegionMachineKind } from './region-machine.ts';
+import type { MachineCache, MachineNotes, RegionMachineKind, RegionMachineList } from './region-machine.ts';
 
 /** The services of the store that its machines use. */
 export interface RegionMachinesOptions {
-  readonly kinds: readonly RegionMachineKind[];
+  readonly kinds: RegionMachineList;
   readonly kvEngine: Engine;
   readonly runtime: Runtime;
   /** Runs a command of the store's own; always answers. */
@@ -76,10 +77,15 @@ export class RegionMachines {
   subscribe(key: Uint8Array, payload: Uint8Array): SubscribeOutcome {
     const kind = this.kinds.ofKey(key);
     if (kind === undefined) return refused(invalidRequest('key', 'no machine of this store has the key'));
-    const [regionId = 0, replica] = [...this.#replicas].find(([, one]) => one.kind === kind) ?? [];
+    const [regionId = 0, replica] = [...this.#replicas].find(([, one]) => one.kind.name === kind.name) ?? [];
     if (replica === undefined) return refused(machineNotHere(kind.name));
     if (!replica.isReady) return refused(serverIsBusy(`the machine ${kind.name} is being loaded`));
-    const subscription = replica.subscribe(payload);
+    let subscription: ReplicaSubscription;
+    try {
+      subscription = replica.subscribe(payload);
+    } catch (error) {
+      return refused(refusalAfterThrow(error, this.#options.runtime));
+    }
     const refusal = subscription.needsNoLeader === true ? undefined : this.#options.refusalToFollow?.(regionId);
     if (refusal === undefined) return { type: 'subscribed', subscription };
     subscription.close();

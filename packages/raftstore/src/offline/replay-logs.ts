@@ -6,7 +6,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { applyWrites } from '../apply/command.ts';
 import { epochOfRequest, finishEntry, RegionApplier } from '../apply/region-applier.ts';
 import { initialApplyState } from '../initial-state.ts';
-import type { RegionMachineKind } from '../machine/region-machine.ts';
+import type { RegionMachineList } from '../machine/region-machine.ts';
 import { RegionMachines } from '../machine/region-machines.ts';
 import { failed, serverIsBusy } from '../region-error.ts';
 import type { StoredReplica } from './stored-replicas.ts';
@@ -16,7 +16,7 @@ export interface ReplayOptions {
   readonly kvEngine: Engine;
   readonly raftEngine: Engine;
   readonly replicas: readonly StoredReplica[];
-  readonly machines: readonly RegionMachineKind[];
+  readonly machines: RegionMachineList;
   readonly runtime: Runtime;
   /**
    * `durable` repeats only the puts and deletes that a start would not apply again, which brings back those that damage took from the kv

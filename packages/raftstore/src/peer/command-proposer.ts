@@ -7,8 +7,10 @@ import { isMergeCommand, isTakenWhileMerging, mergeUnderWay } from '../merge/mer
 import { mergeProposalRefusal } from '../merge/merge-proposal.ts';
 import { failed, invalidRequest } from '../region-error.ts';
 import type { Reply } from '../reply.ts';
+import { splitAtBoundaries } from '../split/boundary-split.ts';
 import { splitRequestsOf } from '../split/split-plan.ts';
 import { checkSplit } from '../split/split-preparation.ts';
+import { prepareCall } from './call-preparation.ts';
 import { checkCommand, checkKeys } from './command-check.ts';
 import { noteCommand } from './command-cost.ts';
 import { transferLeader } from './leader-transfer.ts';
@@ -54,10 +56,15 @@ function takeCommand(peer: Replica, request: raft_cmdpb.RaftCmdRequest, reply: R
   if (outside !== undefined) return outside;
   if (peer.merge !== undefined) return mergeUnderWay();
   const machine = checkMachineKeys(command.operations, region, kinds);
-  if (machine !== undefined) return machine;
+  const [first] = command.operations;
+  if (machine !== undefined) {
+    if (first?.type === 'call') splitAtBoundaries(peer, kinds.ofKey(first.key));
+    return machine;
+  }
   noteCommand(peer, request, command.type, command.operations);
   if (command.type === 'read') return takeRead(peer, { request, operations: command.operations, reply });
-  return checkDiskRoom(peer, request) ?? takeWrite(peer, request, reply);
+  if (first?.type !== 'call') return checkDiskRoom(peer, request) ?? takeWrite(peer, request, reply);
+  return prepareCall(peer, request, reply, (logged) => checkDiskRoom(peer, logged) ?? takeWrite(peer, logged, reply));
 }
 
 /** Why the peer cannot take a command as its region's leader. */

@@ -1,5 +1,5 @@
 import { eraftpb, type metapb, raft_serverpb } from '@flotilla/protocol';
-import { fromWireMessage, type Message } from '@flotilla/raft';
+import { fromWireMessage, isForwarded, type Message } from '@flotilla/raft';
 import { epochOf, findPeer, findPeerOnStore, isEpochStale, isInitialized } from '@flotilla/region';
 import { screenForRebuild } from '../damage/replica-rebuild.ts';
 import { lacksRoomFor, noteDiskOfSender } from '../disk/full-disk.ts';
@@ -41,6 +41,10 @@ export function handleRaftMessage(
       return;
     }
     if (isFromStalePeer(peer, message)) return;
+    if (message.extra.machineNote !== undefined) {
+      peer.context.machines.get(peer.regionId)?.memberNotes.hear(fromPeer.storeId, message.extra.machineNote);
+      return;
+    }
     const { MergeCheck, MergeReady } = raft_serverpb.ExtraMessageType;
     const isOfMerge = message.extra.type === MergeCheck || message.extra.type === MergeReady;
     (isOfMerge ? handleMergeMessage : handleSleepMessage)(peer, fromPeer, message.extra);
@@ -100,7 +104,8 @@ export function handleNoMember(peer: Replica, peerId: number, epoch: metapb.Regi
 /** Reads a message from the wire. One of another version, or a broken one, must not stop the store. */
 function readRaftMessage(peer: Replica, message: eraftpb.Message): Message | undefined {
   try {
-    return fromWireMessage(message);
+    const read = fromWireMessage(message);
+    return read && isForwarded(read) ? undefined : read;
   } catch (error) {
     peer.logger.warn('a raft message cannot be understood', { fromPeer: message.from, error });
     return undefined;

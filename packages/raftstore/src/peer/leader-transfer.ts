@@ -5,6 +5,7 @@ import { isOnFullDisk } from '../disk/full-disk.ts';
 import { isOnSickDisk } from '../disk/sick-disk.ts';
 import { invalidRequest, serverIsBusy } from '../region-error.ts';
 import type { Reply } from '../reply.ts';
+import { compareFitness } from './machine-fitness.ts';
 import type { Replica } from './replica.ts';
 import { isUnfitAt } from './unfit-store.ts';
 
@@ -36,6 +37,12 @@ export function isBehind(peer: Replica): boolean {
 /** A voter that could serve at once as the leader. */
 export function readySuccessor(peer: Replica): number | undefined {
   return successorsOf(peer).find(({ id }) => checkTarget(peer, id) === undefined)?.id;
+}
+
+/** A voter that could serve the region's machine better than this leader does. */
+export function fitterSuccessor(peer: Replica): number | undefined {
+  if (!peer.region.peers.some(({ id }) => compareFitness(peer, id) > 0)) return undefined;
+  return ableVotersOf(peer).find(({ id }) => compareFitness(peer, id) > 0 && !isOnSickDisk(peer, id))?.id;
 }
 
 /** The voter that could lead soonest: alive, in no need of a snapshot, not behind in applying, and with most of the log. */
@@ -70,7 +77,9 @@ export function areOthersEnough(peer: Replica): boolean {
 /** A voter on an unfit store is the last resort of a leader that cannot stay. A starved store still serves, so it also stands in for a leader that does not. */
 function successorsOf(peer: Replica): ProgressStatus[] {
   const able = ableVotersOf(peer);
-  const healthy = able.filter(({ id }) => !isUnfitAt(peer.context, peer.findPeer(id)?.storeId));
+  const healthy = able.filter(
+    ({ id }) => !isUnfitAt(peer.context, peer.findPeer(id)?.storeId) && compareFitness(peer, id) >= 0,
+  );
   if (healthy.length > 0) return healthy;
   if (peer.node.mustHandOver) return able;
   const { cpuHealth, disk, diskHealth } = peer.context;
@@ -99,6 +108,8 @@ function checkTarget(peer: Replica, targetId: number): errorpb.Error | undefined
   if (needsSnapshot(peer, progress)) return serverIsBusy(`peer ${targetId} needs a snapshot first`);
   if (peer.damagedMembers.has(targetId)) return serverIsBusy(`peer ${targetId} is damaged and has to be rebuilt first`);
   if (isOnSickDisk(peer, targetId)) return serverIsBusy(`peer ${targetId} is on a disk that hangs or is slow`);
+  if (compareFitness(peer, targetId) < 0)
+    return serverIsBusy(`peer ${targetId} is on a node that cannot run the region's machine`);
   const { stopping } = peer.context;
   if (stopping.has(member.storeId)) return serverIsBusy(`peer ${targetId} is on a store that stops`);
   // A successor that lags still serves sooner than one that has to be elected.

@@ -31,6 +31,7 @@ import { JoinedWrites } from './joined-writes.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { isBehind } from './leader-transfer.ts';
 import { LeaderWatch } from './leader-watch.ts';
+import { memberNotesOf } from './machine-fitness.ts';
 import { askSoonAfterStart, askWhetherMember } from './membership-ask.ts';
 import { sendRaftMessage } from './outgoing-message.ts';
 import { OutstandingApply } from './outstanding-apply.ts';
@@ -186,7 +187,8 @@ export class Peer implements AppliedReplica {
 
   /** Held once an entry of the leader's own term is applied, and so everything that others had committed before. */
   get leadership(): MachineLeadership | undefined {
-    return this.isLeader && this.appliedTerm === this.term ? { term: this.term } : undefined;
+    if (!this.isLeader || this.appliedTerm !== this.term) return undefined;
+    return { term: this.term, memberNotes: () => memberNotesOf(this) };
   }
 
   /** A member of the region, as it is applied here or as the scheduler told. */

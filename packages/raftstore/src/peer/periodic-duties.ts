@@ -5,6 +5,7 @@ import { followCatchingUp } from './catching-up.ts';
 import { leaveJointSoon } from './joint-exit.ts';
 import { collectLog, proposeCompaction } from './log-compaction.ts';
 import { stallReason } from './log-proposal.ts';
+import { sendNote } from './machine-fitness.ts';
 import { watchLeader } from './membership-ask.ts';
 import { retryReads } from './read-admission.ts';
 import { pendingPeersOf, regionHeartbeatOf } from './region-report.ts';
@@ -25,6 +26,7 @@ export function doPeriodicDuties(peer: Replica): void {
   releaseFromSickDisk(peer);
   if (boundaries.tick()) splitAtBoundaries(peer);
   peer.context.machines.get(peer.regionId)?.tick(peer.leadership);
+  sendNote(peer);
   stepAside(peer);
   if (peer.snapshotSource.catchingUp.length > 0) followCatchingUp(peer, peer.node.status().progress);
   if (timetable.logGc.pass()) {

@@ -1,9 +1,9 @@
 import { DamageError, dataKey, type Engine } from '@flotilla/engine';
 import { type metapb, raft_cmdpb } from '@flotilla/protocol';
 import type { RegionTree } from '@flotilla/region';
-import { lacksDescriptors } from '@flotilla/runtime';
+import { type Logger, lacksDescriptors } from '@flotilla/runtime';
 import type { CommandResult, RegionSnapshot } from '../command-result.ts';
-import { callResponse } from '../machine/call-answer.ts';
+import { callResponse, machineLoading, refusalAfterThrow } from '../machine/call-answer.ts';
 import type { MachineLeadership } from '../machine/region-machine.ts';
 import type { RegionMachines } from '../machine/region-machines.ts';
 import { mergeUnderWay } from '../merge/merge-plan.ts';
@@ -25,6 +25,7 @@ export interface ReadableStore {
 export interface ReadableReplica {
   readonly region: metapb.Region;
   readonly term: number;
+  readonly logger: Logger;
   readonly merge: unknown;
   readonly flow: RegionFlow;
   readonly leadership: MachineLeadership | undefined;
@@ -60,7 +61,7 @@ export function runRead(
         responses.push(snapResponse(region));
       } else {
         const machine = store.machines.get(region.id);
-        if (machine?.isReady !== true) return failed(serverIsBusy('the machine of the region is being loaded'), term);
+        if (machine?.isReady !== true) return failed(machineLoading(), term);
         const answer = machine.read(operation.payload, replica.leadership);
         flow.noteRead(answer.length, 1);
         responses.push(callResponse(answer));
@@ -69,7 +70,8 @@ export function runRead(
   } catch (error) {
     void snapshot?.close();
     if (lacksDescriptors(error)) return failed(serverIsBusy('the store has too many open files'), term);
-    // Any other failure stops the store, and so does damage of a machine's records.
+    if (operations[responses.length]?.type === 'call') return failed(refusalAfterThrow(error, replica), term);
+    // Any other failure stops the store.
     if (!(error instanceof DamageError) || operations[responses.length]?.type !== 'get') throw error;
     return failed(dataDamaged(error, region), term);
   }

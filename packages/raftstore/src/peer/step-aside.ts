@@ -1,4 +1,11 @@
-import { areOthersEnough, bestSuccessor, isBehind, readySuccessor, successorAfter } from './leader-transfer.ts';
+import {
+  areOthersEnough,
+  bestSuccessor,
+  fitterSuccessor,
+  isBehind,
+  readySuccessor,
+  successorAfter,
+} from './leader-transfer.ts';
 import type { Replica } from './replica.ts';
 import { isUnfitToLead } from './unfit-store.ts';
 
@@ -6,10 +13,15 @@ import { isUnfitToLead } from './unfit-store.ts';
  * Lets a leader that can do nothing hand its leadership to one voter after the other, until one takes it: because its disk is full
  * or sick, its process is starved of CPU time, its data are damaged, its own removal is next in the log, or the region is being merged into one that has no replica here. A voter on a
  * full disk is passed over, since it would ignore the order to campaign. A new leader with a long backlog to apply hands over too, but
- * only to a voter that has none. Called at each tick.
+ * only to a voter that has none. A leader that cannot run its region's machine hands over to a voter that can. Called at each tick.
  */
 export function stepAside(peer: Replica): void {
   const { timetable } = peer;
+  const fitter = peer.isLeader && peer.node.transferee === 0 ? fitterSuccessor(peer) : undefined;
+  if (fitter !== undefined) {
+    peer.node.transferLeader(fitter);
+    return;
+  }
   if (peer.isLeader && isUnfitToLead(peer.context) && !peer.node.mustHandOver) {
     leaveUnfitStore(peer);
     return;

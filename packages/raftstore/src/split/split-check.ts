@@ -45,7 +45,8 @@ export function followSplitCheck(peer: Replica, result: SplitCheckResult): void 
     reply(failed(serverIsBusy(`the region could not be measured (${result.code})`), peer.term));
     return;
   }
-  const splitKeys = isNeverSplit(peer) ? [] : result.splitKeys;
+  const { kinds } = peer.context.machines;
+  const splitKeys = isNeverSplit(peer) ? [] : result.splitKeys.filter((key) => kinds.partedBy([key]) === undefined);
   if (!isMiddle) {
     const { bytes, isRough, keys, largeAtBytes } = result;
     const size = { bytes, keys, isRough, largeAtBytes };

@@ -27,6 +27,8 @@ const firstVersions = {
   comparisons: 10,
   /** The rows of an index have the present format. An earlier store would write and check other rows. */
   indexRows: 10,
+  /** The logs of regions hold calls of programs' machines. An earlier store would stop at the first. */
+  machines: 10,
 } as const;
 
 /** Something that a cluster may use only from some version on. */

@@ -49,6 +49,7 @@ export function laggingStores(stores: readonly metapb.Store[], version: number):
 const featureTexts: Record<ClusterFeature, string> = {
   comparisons: 'conditions and totals by the present rules of comparison',
   indexRows: 'indexes with the present format of rows',
+  machines: 'machines',
 };
 
 /** Says why a cluster does not allow a feature, from the scheduler's list of stores. */

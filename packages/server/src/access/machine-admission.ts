@@ -1,6 +1,7 @@
 // The coordination machine checks permissions itself, because only the machine knows which keys are attached to a lease. So the caller has
 // to travel through the log. A user's bytes never get there: the call is decoded here, and encoded anew with the connection's user.
-import { asBuffer, type Codec, coordinationpb, etcdserverpb, type flotillapb } from '@flotilla/protocol';
+import { asBuffer, type Codec, coordinationpb, etcdserverpb, type flotillapb, machinepb } from '@flotilla/protocol';
+import { collectionPrefix, groupOfKey, machineCollectionPrefix } from '@flotilla/region';
 import { decodeRequest } from '@flotilla/rpc/server';
 import { type Demand, spanOfKey } from '@flotilla/security';
 
@@ -58,7 +59,7 @@ export function admitMachineCall(
   guard: MachineGuard,
 ): flotillapb.MachineCallRequest {
   const isCoordination = request.key[0] === coordinationLetter;
-  guard.check(isCoordination ? membership : admin);
+  guard.check(isCoordination ? membership : demandOfOtherMachine(request));
   if (!isCoordination) return request;
   const { isRead, payload } = request;
   return { ...request, payload: isRead ? admitQuery(payload, guard) : admitCommand(payload, guard) };
@@ -70,7 +71,7 @@ export function admitSubscription(
   guard: MachineGuard,
 ): flotillapb.MachineSubscribeRequest {
   const isCoordination = request.key[0] === coordinationLetter;
-  guard.check(isCoordination ? membership : admin);
+  guard.check(isCoordination ? membership : demandOfOtherMachine(request));
   if (!isCoordination) return request;
   const { Subscription } = coordinationpb;
   const { query } = admitted(decode(Subscription, request.payload), subscriptionFields, guard);
@@ -88,6 +89,17 @@ export function admitSubscription(
 export function isMachineRefusal(payload: Uint8Array): boolean {
   if (payload[0] !== errorTag) return false;
   return coordinationpb.Answer.decode(payload).error?.code === coordinationpb.ErrorCode.PermissionDenied;
+}
+
+/** The instances of a program's machine are granted as the keys of a collection are. Any other machine is for administrators. */
+function demandOfOtherMachine({ key, payload }: Pick<flotillapb.MachineCallRequest, 'key' | 'payload'>): Demand {
+  const group = groupOfKey(key);
+  if (group === undefined) return admin;
+  const { Describe, Query } = machinepb.RequestType;
+  const { id, isForCommand, type } = decode(machinepb.Request, payload);
+  const access = type === Query || (type === Describe && !isForCommand) ? 'read' : 'write';
+  const granted = Buffer.concat([collectionPrefix(machineCollectionPrefix + group.name), Buffer.from(id)]);
+  return { type: 'keys', area: 'collections', access, ...spanOfKey(granted) };
 }
 
 function admitCommand(payload: Uint8Array, guard: MachineGuard): Uint8Array {

@@ -13,7 +13,7 @@ import {
   type RaftStore,
   type RaftStoreConfig,
   type RaftStoreError,
-  type RegionMachineKind,
+  type RegionMachineList,
   type Transport,
 } from '@flotilla/raftstore';
 import { lacksDescriptors, type Runtime } from '@flotilla/runtime';
@@ -34,7 +34,7 @@ export interface LocalNodeOptions {
   readonly dataDirectory?: string | undefined;
   /** The directory is a temporary copy, so no warning advises its repair. */
   readonly isCopy?: boolean | undefined;
-  readonly machines: readonly RegionMachineKind[];
+  readonly machines: RegionMachineList;
   readonly storeConfig?: Partial<RaftStoreConfig>;
   /** Promises that no other process is served through this node, so that whatever is begun on it dies with this process. */
   readonly servesOnlyThisProcess?: boolean | undefined;

@@ -1,5 +1,5 @@
 import { asBuffer, type CodedMethod, flotillapb, type raft_serverpb, schedulerpb } from '@flotilla/protocol';
-import { fromWireMessage, type Message } from '@flotilla/raft';
+import { fromWireMessage, isForwarded, type Message } from '@flotilla/raft';
 import { RequestError } from '@flotilla/rpc';
 import {
   type CallContext,
@@ -232,6 +232,12 @@ function takeDelivery(delivery: Buffer, { member, onStranger }: MemberServicesOp
   if (receiver === undefined) throw new RequestError('unavailable', 'this member of the scheduler is not open');
   if (clusterId !== receiver.clusterId) onStranger?.(clusterId);
   const isMessage = (message: Message | undefined): message is Message => message !== undefined;
-  receiver.receive(clusterId, messages.map(fromWireMessage).filter(isMessage));
+  receiver.receive(
+    clusterId,
+    messages
+      .map(fromWireMessage)
+      .filter(isMessage)
+      .filter((message) => !isForwarded(message)),
+  );
   return {};
 }

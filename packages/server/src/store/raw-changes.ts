@@ -59,6 +59,11 @@ function changesIn(view: LeaderView, request: Request): Response {
     else unknownRanges.push({ startKey: key, endKey: successorOf(key) });
     room -= value?.length ?? 0;
   }
+  const latest = new Map(page.machineWrites.map((write) => [keyText(write.key), write]));
+  for (const { key, value } of latest.values()) {
+    if (!ranges.some((range) => isKeyInRegion(key, range))) continue;
+    changes.push({ cf: 'default', key, value: value ?? noValue, isDeleted: value === undefined });
+  }
   const { index: logIndex, regionId: logRegionId } = page.reached;
   return flotillapb.ReadRawChangesResponse.create({ changes, unknownRanges, logRegionId, logIndex });
 }

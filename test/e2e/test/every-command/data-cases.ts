@@ -6,6 +6,8 @@ import { expect, onTestFinished } from 'vitest';
 import { CommandCluster } from '../../src/command-cluster.ts';
 import { type CommandCases, ctrlD } from './command-case.ts';
 
+const noMachine = /^error: book\.\w+: no replica has the machine/;
+
 /** The commands for keys and files, and those that need no cluster. `directory` is their working directory. */
 export const dataCases: CommandCases<{ readonly directory: string }> = {
   async put(command) {
@@ -123,6 +125,19 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
   async 'queue remove'(command) {
     await command.other('queue add mails 1 --id reminder');
     await command.run('mails reminder', /^ok\n$/);
+  },
+  // These nodes run no machine. `machines.long.test.ts` has the commands on a node that does.
+  async 'machine call'(command) {
+    await command.run('book tea place {}', noMachine, 73);
+  },
+  async 'machine query'(command) {
+    await command.run('book tea depth', noMachine, 73);
+  },
+  async 'machine watch'(command) {
+    await command.run('book tea depth', noMachine, 73);
+  },
+  async 'machine delete'(command) {
+    await command.run('book tea', noMachine, 73);
   },
   async 'transaction list'(command) {
     await command.run('', /^(no transaction holds a lock or a claim\n$|┌)/);

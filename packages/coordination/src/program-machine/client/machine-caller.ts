@@ -1,0 +1,271 @@
+// A command takes effect once because it carries the client's id and a serial, by which an instance finds the receipt of an earlier attempt.
+// Receipts expire by the group's time. So a command also carries a time of the group from before its first attempt, and the group refuses it
+// once receipts of that time may be gone. No clock of a client has a part in that.
+import {
+  CancelledError,
+  type ClientError,
+  ClosedError,
+  createMachineClient,
+  DeadlineExceededError,
+  InvalidArgumentError,
+  type MachineClient,
+  OutcomeUnknownError,
+  UnavailableError,
+} from '@flotilla/client';
+import type { ClusterReach } from '@flotilla/client/routing';
+import { machinepb } from '@flotilla/protocol';
+import { groupRange } from '@flotilla/region';
+import {
+  crc32c,
+  Deadline,
+  type DeadlineErrors,
+  FlotillaError,
+  pauseAfter,
+  retryPolicies,
+  untilAborted,
+} from '@flotilla/runtime';
+import { ClusterVersionTracker } from '@flotilla/scheduler-client';
+import { limits } from '../limits.ts';
+import { errorOfThrown, MachineError } from './machine-error.ts';
+
+const { Answer, Outcome, Request, RequestType } = machinepb;
+
+/** The dependencies of the calls of machines. */
+export interface MachineCallerOptions extends ClusterReach {
+  /** The default timeout of calls. */
+  readonly timeoutMs: number;
+  readonly maxWaitMs?: number | undefined;
+}
+
+/** A call of one instance. */
+export interface InstanceCall {
+  readonly machine: string;
+  /** As the caller's definition has it, if the caller has one. */
+  readonly groups: number | undefined;
+  /** Begins the messages of errors. */
+  readonly subject: string;
+  readonly request: Pick<machinepb.Request, 'id' | 'input' | 'name' | 'type'>;
+  readonly signal: AbortSignal | undefined;
+  readonly timeoutMs: number | undefined;
+}
+
+interface Group {
+  readonly client: MachineClient;
+  /** The latest time that the group has told, and until when it is recent by this client's monotonic clock. */
+  time: number;
+  recentUntilMs: number;
+  /** For each instance, the serials of the commands under way, in rising order. */
+  readonly serials: Map<string, Set<number>>;
+}
+
+const feature = 'machines';
+
+type CallTime = Deadline<ClientError>;
+
+const deadlineErrors: DeadlineErrors<ClientError> = {
+  timeout: (limitMs) => new DeadlineExceededError(`the call was not done within ${Math.round(limitMs)} ms`),
+  cancelled: (cause) => new CancelledError('the caller gave up', { cause }),
+};
+
+/** Sends the calls of one database to the groups of programs' machines. */
+export class MachineCaller {
+  readonly #options: MachineCallerOptions;
+  readonly #clusterVersion: ClusterVersionTracker;
+  readonly #id: string;
+  /** By the names of the machines. */
+  readonly #groupCounts = new Map<string, number>();
+  readonly #groups = new Map<string, Group>();
+  readonly #closing = new AbortController();
+  #serial = 0;
+
+  constructor(options: MachineCallerOptions) {
+    const { runtime, schedulerClient } = options;
+    this.#options = options;
+    this.#clusterVersion = new ClusterVersionTracker(schedulerClient, runtime);
+    const id = Buffer.from(Array.from({ length: 12 }, () => runtime.random.integer(0, 256)));
+    runtime.fillSecurely?.(id);
+    this.#id = id.toString('base64');
+  }
+
+  /** Resolves with the result of a command or a deletion. */
+  async command(call: InstanceCall): Promise<Uint8Array> {
+    using time = this.#timeOf(call);
+    const group = await this.#groupOf(call, time);
+    const { id } = call.request;
+    const serial = ++this.#serial;
+    const serials = group.serials.getOrInsertComputed(id, () => new Set()).add(serial);
+    let isInDoubt = false;
+    const onUnknownOutcome = (): void => {
+      isInDoubt = true;
+    };
+    try {
+      for (;;) {
+        if (this.#nowMs() >= group.recentUntilMs) await this.#describe(group, call, time);
+        const floor = serials.values().next().value as number;
+        const request = { ...call.request, client: this.#id, serial, floor, since: group.time };
+        const answer = await this.#ask(group, request, call, time, onUnknownOutcome);
+        if (answer.outcome !== Outcome.Stale || isInDoubt) return resultOf(answer, call);
+        group.recentUntilMs = 0;
+      }
+    } catch (cause) {
+      const isKnown = cause instanceof FlotillaError && ['machineThrew', 'outcomeUnknown'].includes(cause.code);
+      if (isKnown || !isInDoubt) throw cause;
+      const text = `${call.subject}: the command may or may not have taken effect: ${(cause as Error).message}`;
+      throw new OutcomeUnknownError(text, { cause });
+    } finally {
+      serials.delete(serial);
+      if (serials.size === 0) group.serials.delete(id);
+    }
+  }
+
+  /** Resolves with the result of a query. */
+  async query(call: InstanceCall): Promise<Uint8Array> {
+    using time = this.#timeOf(call);
+    return resultOf(await this.#ask(await this.#groupOf(call, time), call.request, call, time), call);
+  }
+
+  /** The present result of a query, and then each changed one. It ends when the signal aborts, and waits for the cluster without a limit. */
+  async *watch(call: InstanceCall & { readonly signal: AbortSignal }): AsyncGenerator<Uint8Array, void> {
+    const { signal } = call;
+    let latest: Uint8Array | undefined;
+    for (let failures = 0; !signal.aborted; failures += 1) {
+      try {
+        using time = this.#timeOf({ ...call, timeoutMs: undefined });
+        if (failures > 0) await this.#pause(failures, time);
+        for await (const result of this.#follow(call, time)) {
+          failures = 0;
+          if (latest !== undefined && Buffer.compare(latest, result) === 0) continue;
+          latest = result;
+          yield result;
+        }
+      } catch (error) {
+        if (signal.aborted) return;
+        if (!(error instanceof FlotillaError) || !error.isRetryable) throw error;
+      }
+    }
+  }
+
+  /** What is under way rejects. */
+  async close(): Promise<void> {
+    this.#closing.abort(new ClosedError('the database was closed'));
+    await Promise.all([...this.#groups.values()].map(({ client }) => client.close()));
+  }
+
+  /** Any replica may serve the stream, so a linearizable query first tells how far that replica has to be. */
+  async *#follow(call: InstanceCall, time: CallTime): AsyncGenerator<Uint8Array, void> {
+    const group = await this.#groupOf(call, time);
+    const present = await this.#ask(group, call.request, call, time);
+    resultOf(present, call);
+    time.dispose();
+    const request = Request.create({ ...call.request, sequence: present.group?.sequence ?? 0 });
+    const stream = group.client.subscribe(Request.encode(request), { signal: call.signal });
+    try {
+      for (let piece = await stream.next(); piece !== undefined; piece = await stream.next()) {
+        const answer = Answer.decode(piece);
+        if (answer.outcome !== Outcome.Nothing) yield resultOf(answer, call);
+      }
+    } finally {
+      stream.close();
+    }
+  }
+
+  /** The first group of a machine tells how many there are. */
+  async #groupOf(call: InstanceCall, time: CallTime): Promise<Group> {
+    const { groups: defined, machine, request } = call;
+    this.#closing.signal.throwIfAborted();
+    if (call.signal?.aborted === true) throw time.ended;
+    let groups = this.#groupCounts.get(machine);
+    if (groups === undefined) {
+      const required = this.#clusterVersion.require(feature);
+      if (required !== undefined) await untilAborted(required, time.signal);
+      groups = (await this.#describe(this.#group(machine, 0), call, time)).groups;
+      this.#groupCounts.set(machine, groups);
+    }
+    if (defined !== undefined && defined !== groups) {
+      const text = `the definition has groups: ${defined}, and the machine began with ${groups}, which cannot change`;
+      throw new InvalidArgumentError(`${call.subject}: ${text}`);
+    }
+    return this.#group(machine, groups === 1 ? 0 : crc32c(request.id) % groups);
+  }
+
+  #group(name: string, number: number): Group {
+    this.#closing.signal.throwIfAborted();
+    return this.#groups.getOrInsertComputed(`${name} ${number}`, () => {
+      const { maxWaitMs, timeoutMs, ...reach } = this.#options;
+      const client = createMachineClient({
+        ...reach,
+        key: groupRange({ name, number }).startKey,
+        config: { requestTimeoutMs: timeoutMs, maxWaitMs },
+        areCallsRepeatable: true,
+        arePayloadsHandedOver: true,
+      });
+      return { client, time: 0, recentUntilMs: 0, serials: new Map() };
+    });
+  }
+
+  async #describe(group: Group, call: InstanceCall, time: CallTime): Promise<machinepb.GroupRecord> {
+    const isForCommand = call.request.type !== RequestType.Query;
+    const request = { type: RequestType.Describe, id: call.request.id, isForCommand };
+    const answer = await this.#ask(group, request, call, time).catch((cause: unknown) => {
+      // This request is logged, but changes nothing that the caller could see.
+      if (!(cause instanceof OutcomeUnknownError)) throw cause;
+      throw time.endedBy === 'timeout' || time.ended === undefined
+        ? new UnavailableError(`${call.subject}: the machine's leader does not answer`, { cause })
+        : time.ended;
+    });
+    resultOf(answer, call);
+    if (isForCommand) this.#noteTime(group, answer);
+    return answer.group as machinepb.GroupRecord;
+  }
+
+  /** Sends a request until the answer is another than to try later. */
+  async #ask(
+    group: Group,
+    request: Partial<machinepb.Request>,
+    call: InstanceCall,
+    time: CallTime,
+    onUnknownOutcome?: () => void,
+  ): Promise<machinepb.Answer> {
+    const payload = Request.encode(Request.create(request));
+    const isRead = request.type === RequestType.Query;
+    for (let failures = 1; ; failures += 1) {
+      const options = { isRead, onUnknownOutcome, signal: call.signal, timeoutMs: time.remainingMs };
+      const answer = Answer.decode(await group.client.call(payload, options));
+      const { outcome } = answer;
+      if (outcome === Outcome.Done && onUnknownOutcome !== undefined) this.#noteTime(group, answer);
+      if (outcome !== Outcome.Later) return answer;
+      try {
+        await this.#pause(failures, time);
+      } catch (ended) {
+        if (time.endedBy === 'timeout') return answer;
+        throw ended;
+      }
+    }
+  }
+
+  #noteTime(group: Group, answer: machinepb.Answer): void {
+    group.time = Math.max(group.time, answer.group?.time ?? 0);
+    group.recentUntilMs = this.#nowMs() + limits.recentMs;
+  }
+
+  #pause(failures: number, time: CallTime): Promise<void> {
+    return pauseAfter(this.#options.runtime, retryPolicies.call, failures, time.signal);
+  }
+
+  #timeOf({ signal, timeoutMs = this.#options.timeoutMs }: InstanceCall): CallTime {
+    return new Deadline(this.#options.runtime, { signal, timeoutMs, others: [this.#closing.signal] }, deadlineErrors);
+  }
+
+  #nowMs(): number {
+    return this.#options.runtime.clock.monotonicMs();
+  }
+}
+
+function resultOf({ outcome, reason, thrown, value }: machinepb.Answer, { subject }: InstanceCall): Uint8Array {
+  if (outcome === Outcome.Done) return value;
+  if (thrown !== undefined) throw errorOfThrown(subject, thrown);
+  const text = `${subject}: ${reason}`;
+  if (outcome === Outcome.Invalid) throw new InvalidArgumentError(text);
+  if (outcome === Outcome.Unusable) throw new MachineError('machineUnusable', text);
+  throw outcome === Outcome.Unknown ? new OutcomeUnknownError(text) : new UnavailableError(text);
+}
