@@ -1,4 +1,9 @@
 import { createCoordinationMachine } from '@flotilla/coordination';
+import {
+  type AnyMachineDefinition,
+  createProgramMachines,
+  type MachineWarning,
+} from '@flotilla/coordination/program-machine';
 import { defaultRaftStoreConfig } from '@flotilla/raftstore';
 import {
   createSeededRandom,
@@ -20,6 +25,7 @@ import type { NumberedTimers } from './virtual-timer.ts';
 export interface RunPlan {
   readonly nodes: number;
   readonly faults: readonly FaultName[];
+  readonly machines: readonly AnyMachineDefinition[];
   readonly maxVirtualMs: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -44,11 +50,13 @@ export class SeedRun {
   constructor(seed: number, plan: RunPlan) {
     const random = createSeededRandom(seed).fork('plan');
     const timeScale = 0.1 * 10 ** random.fraction();
+    const onMistake = ({ code, message }: MachineWarning): void =>
+      this.#fail('machineFaulty', Object.assign(new Error(message), { code }));
     const cluster = new TestCluster({
       seed,
       config: configOf(random.fraction() < 0.5),
       syncMs: { min: 0.1, max: 4 },
-      machines: [createCoordinationMachine()],
+      machines: [createCoordinationMachine(), createProgramMachines(plan.machines, onMistake)],
       sweepsExpiredKeys: true,
     });
     const timeline = new Timeline(() => cluster.world.nowMs - this.#beganAtMs);

@@ -1,5 +1,7 @@
 import { inspect } from 'node:util';
+import { checkDefinitions } from '@flotilla/coordination/program-machine';
 import { type Milliseconds, optionCheck } from '@flotilla/runtime';
+import type { MachinesOption } from '../machines-option.ts';
 import { type FaultName, faultNames } from './faults.ts';
 import { type RunPlan, SeedRun } from './seed-run.ts';
 import type { Simulation } from './simulation.ts';
@@ -8,7 +10,7 @@ import type { TimelineEvent } from './timeline.ts';
 import { virtualGlobals } from './virtual-globals.ts';
 
 /** Which clusters `simulate` runs a program on. */
-export interface SimulateOptions {
+export interface SimulateOptions extends MachinesOption {
   /** Runs the seeds from 1 to this number. Defaults to 10. */
   readonly seeds?: number | undefined;
   /** Runs only this seed, whatever `seeds` says. */
@@ -31,7 +33,17 @@ export interface SimulateOptions {
 
 const checkOptions = optionCheck<SimulateOptions>(
   'simulate',
-  { seeds: true, seed: true, nodes: true, faults: true, twice: true, maxVirtualMs: true, onSeed: true, signal: true },
+  {
+    seeds: true,
+    seed: true,
+    nodes: true,
+    faults: true,
+    machines: true,
+    twice: true,
+    maxVirtualMs: true,
+    onSeed: true,
+    signal: true,
+  },
   { forFunction: 'Write simulate({}, program)' },
 );
 
@@ -83,7 +95,8 @@ function planOf(options: SimulateOptions) {
     signal,
     twice = false,
   } = options;
-  const { maxVirtualMs = 600_000 } = options;
+  const { machines = [], maxVirtualMs = 600_000 } = options;
+  checkDefinitions(machines);
   if (!Number.isSafeInteger(seeds) || seeds < 1) refuse('seeds', 'a whole number of at least 1', seeds);
   if (seed !== undefined && !Number.isSafeInteger(seed)) refuse('seed', 'a whole number', seed);
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > 9) refuse('nodes', 'a whole number from 1 to 9', nodes);
@@ -95,7 +108,7 @@ function planOf(options: SimulateOptions) {
   if (onSeed !== undefined && typeof onSeed !== 'function') refuse('onSeed', 'a function', onSeed);
   // The order of the list must not change what a seed does.
   const names = faultNames.filter((name) => faults.includes(name));
-  return { first: seed ?? 1, last: seed ?? seeds, faults: names, maxVirtualMs, nodes, onSeed, signal, twice };
+  return { first: seed ?? 1, last: seed ?? seeds, faults: names, machines, maxVirtualMs, nodes, onSeed, signal, twice };
 }
 
 function refuse(name: string, expected: string, given: unknown): never {

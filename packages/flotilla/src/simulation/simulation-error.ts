@@ -14,8 +14,8 @@ export class SimulationError extends Error {
   override name = 'SimulationError';
   /** The option `seed` with this value repeats the run. */
   readonly seed: number;
-  /** The program has thrown, a store has stopped, the program has not ended in time, or two runs of the seed differ. */
-  readonly reason: 'threw' | 'storeStopped' | 'timeout' | 'notDeterministic';
+  /** The program has thrown, a store has stopped, a machine has diverged or cannot be stored, the program has not ended in time, or two runs of the seed differ. */
+  readonly reason: 'threw' | 'storeStopped' | 'machineFaulty' | 'timeout' | 'notDeterministic';
   /** All faults, calls and stops of stores, oldest first. It is not enumerable, because test runners would print all of it. */
   declare readonly timeline: readonly TimelineEvent[];
 

@@ -17,6 +17,7 @@ import {
   type RaftStore,
   type RaftStoreConfig,
   type RegionMachineKind,
+  type RegionMachineList,
   testRaftStoreConfig,
 } from '@flotilla/raftstore';
 import { assert, createMemoryLogger, InvariantError, type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
@@ -63,7 +64,7 @@ export interface TestClusterOptions {
   /** How long a sync of the disks takes; nothing unless given, so that no crash comes between a write and its sync. */
   readonly syncMs?: { readonly min: number; readonly max: number } | undefined;
   /** The state machines of the cluster's regions; none unless given. */
-  readonly machines?: readonly RegionMachineKind[] | undefined;
+  readonly machines?: RegionMachineList | undefined;
   /** Whether databases are marked, and checked for their marks, as a storage node does; not unless given. */
   readonly marksDatabases?: boolean | undefined;
   /** Other sizes of the caches and pages of the stores' engines, and of their transactions, than the defaults. */
@@ -128,7 +129,7 @@ export class TestCluster implements AsyncDisposable {
   onStoreStop: (node: TestNode, error: Error) => void = () => {};
   readonly #config: Partial<RaftStoreConfig>;
   readonly #syncMs: TestClusterOptions['syncMs'];
-  readonly #machines: readonly RegionMachineKind[];
+  readonly #machines: RegionMachineList;
   readonly #marksDatabases: boolean;
   readonly #limits: Pick<TestClusterOptions, 'engineLimits' | 'transactionLimits' | 'admissionRules'>;
   /** For each running store, what ends its place in the tallies. */
@@ -201,7 +202,9 @@ export class TestCluster implements AsyncDisposable {
       if (region === undefined) return false;
       return Buffer.compare(region.startKey, range.start) === 0 && Buffer.compare(region.endKey, range.end) === 0;
     };
-    await this.poll('the machines have their regions', () => this.#machines.every(hasRegion));
+    // The regions of a family are split off at their first calls.
+    const kinds = this.#machines.filter((one) => 'range' in one);
+    await this.poll('the machines have their regions', () => kinds.every(hasRegion));
   }
 
   /** The region that a cluster begins with. */
