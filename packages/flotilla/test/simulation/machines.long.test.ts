@@ -58,3 +58,22 @@ test('a command that depends on more than its arguments fails the seed', async (
 test('refuses what is no list of definitions', async () => {
   await expect(simulate({ machines: till as never }, () => {})).rejects.toThrow('machines');
 });
+
+test('a call takes time to fail while the scheduler is away, so that a loop without a pause ends', async () => {
+  let failures = 0;
+  await simulate({ seeds: 4, nodes: 1, faults: ['scheduler'], machines: [till] }, async (sim) => {
+    while (performance.now() < 6_000) {
+      const beganMs = performance.now();
+      await using db = await sim.connect('web');
+      await db
+        .machine(till, 'north')
+        .call('add', 1)
+        .catch(() => {
+          failures += 1;
+          assert.ok(performance.now() > beganMs);
+        });
+      await sleep(200);
+    }
+  });
+  expect(failures).toBeGreaterThan(0);
+});

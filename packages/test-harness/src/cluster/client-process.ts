@@ -1,6 +1,7 @@
 import type { AttemptOutcome, StoreChannels, StoreStream } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
-import { Deadline, type SimulatedRuntime, untilAborted } from '@flotilla/runtime';
+import { Deadline, retry, retryPolicies, type SimulatedRuntime, untilAborted } from '@flotilla/runtime';
+import { isSchedulerError, refuseIfAborted } from '@flotilla/scheduler-client';
 import { NodeRun, never } from './node-run.ts';
 import { SchedulerLink } from './scheduler-link.ts';
 import type { TestCluster } from './test-cluster.ts';
@@ -12,6 +13,7 @@ interface Cut {
   readonly ended: Promise<void>;
 }
 
+const schedulerPatienceMs = 1_000;
 const givenUp: AttemptOutcome<never> = { type: 'broken', cause: new Error('the caller gave up') };
 
 /**
@@ -72,7 +74,9 @@ export class ClientProcess {
   /** The ways of this process to the cluster. `onRequest` sees each request to a store in its encoded form. */
   reach(onRequest: (bytes: Uint8Array) => void): ClusterReach {
     const reach = this.#cluster.reachOf(this.runtime, { through: (inner) => this.#cuttable(inner, onRequest) });
-    this.#scheduler = new SchedulerLink(reach.schedulerClient, this.#run);
+    this.#scheduler = new SchedulerLink(reach.schedulerClient, this.#run, (call, signal) =>
+      this.#patiently(call, signal),
+    );
     return { ...reach, schedulerClient: this.#scheduler };
   }
 
@@ -80,6 +84,21 @@ export class ClientProcess {
   protected mortalStream<Response>(stream: StoreStream<Response>): StoreStream<Response> {
     void this.died.then(() => stream.close());
     return { next: () => stream.next().then((event) => (this.isDead ? never() : event)), close: () => stream.close() };
+  }
+
+  /** A real client repeats a call while the scheduler is away. A failure that took no time would let a program's loop keep time from passing. */
+  async #patiently<T>(call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    const mayRetry = (error: unknown): boolean => isSchedulerError(error, 'unavailable');
+    try {
+      return await retry(
+        this.runtime,
+        { policy: retryPolicies.change, timeoutMs: schedulerPatienceMs, signal, mayRetry },
+        call,
+      );
+    } catch (error) {
+      refuseIfAborted(signal);
+      throw error;
+    }
   }
 
   #cuttable(inner: StoreChannels, onRequest: (bytes: Uint8Array) => void): StoreChannels {

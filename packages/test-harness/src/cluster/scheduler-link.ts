@@ -9,6 +9,9 @@ import {
 } from '@flotilla/scheduler-client';
 import { type NodeRun, never } from './node-run.ts';
 
+/** Makes one call of the scheduler, once or several times. */
+export type Attempts = <T>(call: () => Promise<T>, signal: AbortSignal | undefined) => Promise<T>;
+
 /**
  * A store's connection to the scheduler, as a worker beside the store makes it: the worker can hang in the middle of its calls and be
  * replaced, and then pending calls fail as `unavailable`, whether or not the scheduler has taken it in.
@@ -16,11 +19,13 @@ import { type NodeRun, never } from './node-run.ts';
 export class SchedulerLink implements SchedulerClient {
   readonly #inner: SchedulerClient;
   readonly #run: NodeRun;
+  readonly #attempts: Attempts;
   readonly #underWay = new Set<(error: SchedulerError) => void>();
   /** Whether the scheduler hears of calls whose answers are held; `undefined` while the worker does its work. */
   #hangs: { readonly isHeard: boolean } | undefined;
 
-  constructor(inner: SchedulerClient, run: NodeRun) {
+  constructor(inner: SchedulerClient, run: NodeRun, attempts: Attempts = (call) => call()) {
+    this.#attempts = attempts;
     this.#inner = inner;
     this.#run = run;
   }
@@ -125,7 +130,7 @@ export class SchedulerLink implements SchedulerClient {
 
   async #call<T>(call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     if (!this.#run.step()) return never();
-    if (this.#hangs === undefined) return this.#run.answer(call());
+    if (this.#hangs === undefined) return this.#run.answer(this.#attempts(call, signal));
     if (this.#hangs.isHeard) await call().catch(() => undefined);
     return new Promise((_, reject) => {
       const fail = (reason: unknown): void => {
