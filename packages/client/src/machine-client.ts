@@ -2,7 +2,8 @@ import { flotillapb } from '@flotilla/protocol';
 import { copyBytes, type Runtime } from '@flotilla/runtime';
 import { ClosedError } from './client-error.ts';
 import { type RawClientConfig, type ReadPreference, resolveRawClientConfig } from './config.ts';
-import type { RegionCallOptions } from './region-request.ts';
+import { answerOf } from './region-call.ts';
+import type { RegionCallOptions, RegionRequest } from './region-request.ts';
 import { RegionStream } from './region-stream.ts';
 import { ReplicaChoice } from './replica-choice.ts';
 import { type ClusterReach, createRouting, type Routing } from './routing.ts';
@@ -15,6 +16,8 @@ export interface MachineClientOptions extends ClusterReach {
   readonly config?: Partial<RawClientConfig>;
   /** Set by a caller that never changes a payload after passing it. Unless set, each payload is copied when the call is made. */
   readonly arePayloadsHandedOver?: boolean | undefined;
+  /** Set if each call is a whole call of the program. It then waits in the client while the stores have too much work. */
+  readonly areCallsAdmitted?: boolean | undefined;
   /** Set if the machine recognizes a call that it has had before. A call is then sent again when its outcome is unknown. */
   readonly areCallsRepeatable?: boolean | undefined;
 }
@@ -76,6 +79,7 @@ class RoutingMachineClient implements MachineClient {
   readonly #routing: Routing;
   readonly #replicas: ReplicaChoice;
   readonly #own: (payload: Uint8Array) => Uint8Array;
+  readonly #areCallsAdmitted: boolean;
   readonly #streams = new Set<RegionStream<flotillapb.MachineSubscribeRequest, flotillapb.MachinePiece>>();
 
   constructor(options: MachineClientOptions) {
@@ -86,6 +90,7 @@ class RoutingMachineClient implements MachineClient {
     });
     this.#key = copyBytes(key);
     this.#own = options.arePayloadsHandedOver === true ? (payload) => payload : copyBytes;
+    this.#areCallsAdmitted = options.areCallsAdmitted === true;
     this.#runtime = runtime;
     this.#config = config;
     this.#routing = createRouting({ ...options, config });
@@ -96,19 +101,20 @@ class RoutingMachineClient implements MachineClient {
     const payload = this.#own(given);
     const key = this.#key;
     const { isRead = false, onUnknownOutcome, readPreference } = options;
-    const { response } = await this.#routing.caller.call(
-      {
-        name: isRead ? 'machine read' : 'machine call',
-        key,
-        isWrite: !isRead,
-        onUnknownOutcome,
-        method: flotillapb.Machines.call,
-        readPreference,
-        build: (context) => flotillapb.MachineCallRequest.create({ context, key, payload, isRead }),
-      },
-      options,
-    );
-    return response.payload;
+    const request: RegionRequest<flotillapb.MachineCallRequest, flotillapb.MachineCallResponse> = {
+      name: isRead ? 'machine read' : 'machine call',
+      key,
+      isWrite: !isRead,
+      onUnknownOutcome,
+      method: flotillapb.Machines.call,
+      readPreference,
+      build: (context) => flotillapb.MachineCallRequest.create({ context, key, payload, isRead }),
+    };
+    const { caller } = this.#routing;
+    const answer = this.#areCallsAdmitted
+      ? caller.admitAndCall(answerOf, request, options)
+      : caller.call(request, options);
+    return (await answer).response.payload;
   }
 
   subscribe(given: Uint8Array, { signal, readPreference }: MachineStreamOptions = {}): MachineStream {

@@ -51,6 +51,30 @@ describe.each([
   });
 });
 
+test('commands that are made together each have their own outcome, also when the results fill several answers', async () => {
+  const padded = defineMachine({
+    name: 'padded',
+    initial: () => ({ count: 0 }),
+    commands: { next: (state, length: number, { random }) => [++state.count, random(), 'x'.repeat(length)] as const },
+  });
+  const one = (await openWith(':memory:', padded)).machine('padded', 'a');
+  const lengths = [3e6, 3e6, -1, 3e6, ...Array.from({ length: 300 }, () => 0)];
+  const [unknown, ...outcomes] = await Promise.allSettled([
+    one.call('other'),
+    ...lengths.map((length) => one.call('next', length)),
+  ]);
+  expect([unknown, outcomes[2]]).toMatchObject([
+    { reason: { code: 'invalidArgument' } },
+    { reason: { code: 'machineThrew' } },
+  ]);
+  const results = outcomes.flatMap((outcome) =>
+    outcome.status === 'fulfilled' ? [outcome.value as [number, number, string]] : [],
+  );
+  expect(results.map(([, , text]) => text.length)).toEqual(lengths.filter((length) => length >= 0));
+  expect([0, 1].map((field) => new Set(results.map((result) => result[field])).size)).toEqual([303, 303]);
+  expect(await one.call('next', 0)).toMatchObject({ 0: 305 });
+});
+
 test('the types follow from the definition', async () => {
   const tea = (await openWith(':memory:', ledger)).machine(ledger, 'tea');
   expectTypeOf(await tea.call('add', 1)).toEqualTypeOf<number>();

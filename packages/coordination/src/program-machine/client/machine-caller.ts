@@ -1,4 +1,4 @@
-// A command takes effect once because it carries the client's id and a serial, by which an instance finds the receipt of an earlier attempt.
+// A command takes effect once because its request carries the client's id and a serial, by which an instance finds the receipt of an earlier attempt.
 // Receipts expire by the group's time. So a command also carries a time of the group from before its first attempt, and the group refuses it
 // once receipts of that time may be gone. No clock of a client has a part in that.
 import {
@@ -26,6 +26,7 @@ import {
 } from '@flotilla/runtime';
 import { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import { limits } from '../limits.ts';
+import { CommandBatches, type Destination, type PendingCommand } from './command-batches.ts';
 import { errorOfThrown, MachineError } from './machine-error.ts';
 
 const { Answer, Outcome, Request, RequestType } = machinepb;
@@ -37,16 +38,11 @@ export interface MachineCallerOptions extends ClusterReach {
   readonly maxWaitMs?: number | undefined;
 }
 
-/** A call of one instance. */
-export interface InstanceCall {
-  readonly machine: string;
-  /** As the caller's definition has it, if the caller has one. */
-  readonly groups: number | undefined;
+/** A request to one instance. */
+interface InstanceCall extends Destination {
   /** Begins the messages of errors. */
   readonly subject: string;
-  readonly request: Pick<machinepb.Request, 'id' | 'input' | 'name' | 'type'>;
-  readonly signal: AbortSignal | undefined;
-  readonly timeoutMs: number | undefined;
+  readonly request: Pick<machinepb.Request, 'calls' | 'id' | 'type'>;
 }
 
 interface Group {
@@ -54,7 +50,7 @@ interface Group {
   /** The latest time that the group has told, and until when it is recent by this client's monotonic clock. */
   time: number;
   recentUntilMs: number;
-  /** For each instance, the serials of the commands under way, in rising order. */
+  /** For each instance, the serials of the requests under way, in rising order. */
   readonly serials: Map<string, Set<number>>;
 }
 
@@ -76,11 +72,16 @@ export class MachineCaller {
   readonly #groupCounts = new Map<string, number>();
   readonly #groups = new Map<string, Group>();
   readonly #closing = new AbortController();
+  readonly #batches: CommandBatches;
   #serial = 0;
 
   constructor(options: MachineCallerOptions) {
     const { runtime, schedulerClient } = options;
     this.#options = options;
+    this.#batches = new CommandBatches(
+      runtime.timers,
+      (destination, commands) => void this.#sendBatch(destination, commands),
+    );
     this.#clusterVersion = new ClusterVersionTracker(schedulerClient, runtime);
     const id = Buffer.from(Array.from({ length: 12 }, () => runtime.random.integer(0, 256)));
     runtime.fillSecurely?.(id);
@@ -88,8 +89,36 @@ export class MachineCaller {
   }
 
   /** Resolves with the result of a command or a deletion. */
-  async command(call: InstanceCall): Promise<Uint8Array> {
-    using time = this.#timeOf(call);
+  command(destination: Destination, call: machinepb.Call): Promise<Uint8Array> {
+    return this.#batches
+      .add(destination, call)
+      .then((answer) => resultOf(answer, { subject: `${destination.machine}.${call.name}` }));
+  }
+
+  /** Settles each of the commands. */
+  async #sendBatch(destination: Destination, commands: readonly PendingCommand[]): Promise<void> {
+    using time = this.#timeOf(destination);
+    let left = commands;
+    try {
+      while (left.length > 0) {
+        const results = await this.#runOnce(
+          callOf(
+            destination,
+            RequestType.Commands,
+            left.map(({ call }) => call),
+          ),
+          time,
+        );
+        for (const [place, result] of results.entries()) left[place]?.resolve(result);
+        left = left.slice(results.length);
+      }
+    } catch (error) {
+      for (const { reject } of left) reject(error);
+    }
+  }
+
+  /** Resolves with the answers to the first commands of a request, of which there is one at least. The others have not run. */
+  async #runOnce(call: InstanceCall, time: CallTime): Promise<readonly machinepb.Answer[]> {
     const group = await this.#groupOf(call, time);
     const { id } = call.request;
     const serial = ++this.#serial;
@@ -104,12 +133,12 @@ export class MachineCaller {
         const floor = serials.values().next().value as number;
         const request = { ...call.request, client: this.#id, serial, floor, since: group.time };
         const answer = await this.#ask(group, request, call, time, onUnknownOutcome);
-        if (answer.outcome !== Outcome.Stale || isInDoubt) return resultOf(answer, call);
+        if (answer.outcome === Outcome.Done) return answer.results;
+        if (answer.outcome !== Outcome.Stale || isInDoubt) throw errorOf(answer, call);
         group.recentUntilMs = 0;
       }
     } catch (cause) {
-      const isKnown = cause instanceof FlotillaError && ['machineThrew', 'outcomeUnknown'].includes(cause.code);
-      if (isKnown || !isInDoubt) throw cause;
+      if (cause instanceof OutcomeUnknownError || !isInDoubt) throw cause;
       const text = `${call.subject}: the command may or may not have taken effect: ${(cause as Error).message}`;
       throw new OutcomeUnknownError(text, { cause });
     } finally {
@@ -119,14 +148,19 @@ export class MachineCaller {
   }
 
   /** Resolves with the result of a query. */
-  async query(call: InstanceCall): Promise<Uint8Array> {
+  async query(destination: Destination, query: machinepb.Call): Promise<Uint8Array> {
+    const call = callOf(destination, RequestType.Query, [query]);
     using time = this.#timeOf(call);
     return resultOf(await this.#ask(await this.#groupOf(call, time), call.request, call, time), call);
   }
 
   /** The present result of a query, and then each changed one. It ends when the signal aborts, and waits for the cluster without a limit. */
-  async *watch(call: InstanceCall & { readonly signal: AbortSignal }): AsyncGenerator<Uint8Array, void> {
-    const { signal } = call;
+  async *watch(
+    destination: Destination & { readonly signal: AbortSignal },
+    query: machinepb.Call,
+  ): AsyncGenerator<Uint8Array, void> {
+    const { signal } = destination;
+    const call = callOf(destination, RequestType.Query, [query]);
     let latest: Uint8Array | undefined;
     for (let failures = 0; !signal.aborted; failures += 1) {
       try {
@@ -196,6 +230,7 @@ export class MachineCaller {
         ...reach,
         key: groupRange({ name, number }).startKey,
         config: { requestTimeoutMs: timeoutMs, maxWaitMs },
+        areCallsAdmitted: true,
         areCallsRepeatable: true,
         arePayloadsHandedOver: true,
       });
@@ -252,7 +287,7 @@ export class MachineCaller {
     return pauseAfter(this.#options.runtime, retryPolicies.call, failures, time.signal);
   }
 
-  #timeOf({ signal, timeoutMs = this.#options.timeoutMs }: InstanceCall): CallTime {
+  #timeOf({ signal, timeoutMs = this.#options.timeoutMs }: Destination): CallTime {
     return new Deadline(this.#options.runtime, { signal, timeoutMs, others: [this.#closing.signal] }, deadlineErrors);
   }
 
@@ -261,11 +296,22 @@ export class MachineCaller {
   }
 }
 
-function resultOf({ outcome, reason, thrown, value }: machinepb.Answer, { subject }: InstanceCall): Uint8Array {
-  if (outcome === Outcome.Done) return value;
-  if (thrown !== undefined) throw errorOfThrown(subject, thrown);
+function callOf(destination: Destination, type: machinepb.RequestType, calls: readonly machinepb.Call[]): InstanceCall {
+  const { id, machine } = destination;
+  const name = calls[0]?.name;
+  const subject = calls.every((call) => call.name === name) ? `${machine}.${name}` : machine;
+  return { ...destination, subject, request: { type, id, calls } };
+}
+
+function resultOf(answer: machinepb.Answer, call: Pick<InstanceCall, 'subject'>): Uint8Array {
+  if (answer.outcome === Outcome.Done) return answer.value;
+  throw errorOf(answer, call);
+}
+
+function errorOf({ outcome, reason, thrown }: machinepb.Answer, { subject }: Pick<InstanceCall, 'subject'>): Error {
+  if (thrown !== undefined) return errorOfThrown(subject, thrown);
   const text = `${subject}: ${reason}`;
-  if (outcome === Outcome.Invalid) throw new InvalidArgumentError(text);
-  if (outcome === Outcome.Unusable) throw new MachineError('machineUnusable', text);
-  throw outcome === Outcome.Unknown ? new OutcomeUnknownError(text) : new UnavailableError(text);
+  if (outcome === Outcome.Invalid) return new InvalidArgumentError(text);
+  if (outcome === Outcome.Unusable) return new MachineError('machineUnusable', text);
+  return outcome === Outcome.Unknown ? new OutcomeUnknownError(text) : new UnavailableError(text);
 }

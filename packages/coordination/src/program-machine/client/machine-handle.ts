@@ -1,14 +1,13 @@
 import { inspect } from 'node:util';
 import { InvalidArgumentError } from '@flotilla/client';
 import { encodeStructured } from '@flotilla/collection';
-import { machinepb } from '@flotilla/protocol';
+import type { machinepb } from '@flotilla/protocol';
 import { isUsableSignal, type Milliseconds, optionChecksWith, whenAborted } from '@flotilla/runtime';
 import { decodeStructured } from '@flotilla/txn-format';
 import { type AnyMachineDefinition, flawOfName } from '../definition.ts';
 import { limits } from '../limits.ts';
-import type { InstanceCall, MachineCaller } from './machine-caller.ts';
-
-const { RequestType } = machinepb;
+import type { Destination } from './command-batches.ts';
+import type { MachineCaller } from './machine-caller.ts';
 
 /** The options of a watch of a machine. */
 export interface MachineWatchOptions {
@@ -66,6 +65,7 @@ export interface Machine<Definition = unknown> {
   delete(options?: MachineCallOptions): Promise<boolean>;
 }
 
+const maxNameLength = 1_000;
 const invalid = (message: string): Error => new InvalidArgumentError(message);
 const optionCheck = optionChecksWith(invalid);
 const checks = {
@@ -104,25 +104,26 @@ export class MachineHandle implements Machine {
 
   async call(command: string, input?: unknown, options?: MachineCallOptions): Promise<unknown> {
     this.#checkWrite('a command of a machine');
-    const call = this.#callOf(RequestType.Command, command, input, checks.call(options));
-    return decodeStructured(await this.#caller.command(call));
+    const destination = this.#destinationOf(checks.call(options));
+    return decodeStructured(await this.#caller.command(destination, this.#callOf(command, input)));
   }
 
   async query(query: string, input?: unknown, options?: MachineCallOptions): Promise<unknown> {
-    return decodeStructured(
-      await this.#caller.query(this.#callOf(RequestType.Query, query, input, checks.call(options))),
-    );
+    const destination = this.#destinationOf(checks.call(options));
+    return decodeStructured(await this.#caller.query(destination, this.#callOf(query, input)));
   }
 
   watch(query: string, input?: unknown, options?: MachineWatchOptions): AsyncGenerator<unknown, void> {
-    const call = this.#callOf(RequestType.Query, query, input, checks.watch(options));
+    const destination = this.#destinationOf(checks.watch(options));
+    const call = this.#callOf(query, input);
     const ending = new AbortController();
     const caller = this.#caller;
     const results = (async function* () {
-      const release = whenAborted(call.signal, () => ending.abort());
+      const release = whenAborted(destination.signal, () => ending.abort());
       try {
-        if (call.signal?.aborted === true) return;
-        for await (const result of caller.watch({ ...call, signal: ending.signal })) yield decodeStructured(result);
+        if (destination.signal?.aborted === true) return;
+        for await (const result of caller.watch({ ...destination, signal: ending.signal }, call))
+          yield decodeStructured(result);
       } finally {
         release();
       }
@@ -138,21 +139,25 @@ export class MachineHandle implements Machine {
 
   async delete(options?: MachineCallOptions): Promise<boolean> {
     this.#checkWrite('the deletion of a machine');
-    const call = this.#callOf(RequestType.Delete, 'delete', undefined, checks.call(options));
-    return decodeStructured(await this.#caller.command(call)) as boolean;
+    const call = { ...this.#callOf('delete', undefined), isDelete: true };
+    return decodeStructured(await this.#caller.command(this.#destinationOf(checks.call(options)), call)) as boolean;
   }
 
-  #callOf(type: machinepb.RequestType, name: string, value: unknown, options: MachineCallOptions = {}): InstanceCall {
-    if (typeof name !== 'string')
-      throw invalid(`${this.name}: expected the name of a command or a query, got ${typeof name}`);
-    const subject = `${this.name}.${name}`;
-    const { signal, timeoutMs } = options;
+  #callOf(name: string, input: unknown): machinepb.Call {
+    if (typeof name === 'string' && name.length <= maxNameLength) {
+      return { name, input: encodeInput(`${this.name}.${name}`, input), isDelete: false, refusal: '' };
+    }
+    throw invalid(
+      `${this.name}: expected the name of a command or a query, got ${inspect(name, { depth: 0, maxStringLength: 64 })}`,
+    );
+  }
+
+  #destinationOf({ signal, timeoutMs }: MachineCallOptions = {}): Destination {
     if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs >= 0)) {
       throw invalid(`timeoutMs: must be a number of at least 0, got ${inspect(timeoutMs)}`);
     }
     if (!isUsableSignal(signal)) throw invalid('signal: must be an AbortSignal');
-    const request = { type, id: this.id, name, input: encodeInput(subject, value) };
-    return { machine: this.name, groups: this.#groups, subject, request, signal, timeoutMs };
+    return { machine: this.name, groups: this.#groups, id: this.id, signal, timeoutMs };
   }
 }
 

@@ -1,11 +1,15 @@
 import { inspect, types } from 'node:util';
 import { encodeStructured } from '@flotilla/collection';
 import { machinepb } from '@flotilla/protocol';
-import { unpooled } from '@flotilla/runtime';
 import { limits } from '../limits.ts';
 
 const { Answer, Outcome } = machinepb;
 const maxTextLength = 4_096;
+
+/** The size of an answer as all replicas agree on it. Their stacks differ, so an error counts as the longest. */
+export function sizeOf({ outcome, value }: machinepb.Answer): number {
+  return outcome === Outcome.Done ? value.length : 4 * maxTextLength;
+}
 
 /** An answer without a result. */
 export function refusal(outcome: machinepb.Outcome, reason: string): machinepb.Answer {
@@ -50,8 +54,7 @@ function encodeResult(result: unknown): Uint8Array {
   } catch (error) {
     throw new TypeError(`it has run, but its result cannot be sent: ${(error as Error).message}`);
   }
-  // A receipt would keep the whole pool in memory.
-  if (bytes.length <= limits.maxResultBytes) return unpooled(bytes);
+  if (bytes.length <= limits.maxResultBytes) return bytes;
   throw new RangeError(
     `it has run, but its result has ${bytes.length} bytes, and the limit is ${limits.maxResultBytes}`,
   );

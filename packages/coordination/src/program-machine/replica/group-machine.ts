@@ -95,7 +95,7 @@ export class GroupMachine implements RegionMachine {
 
   apply(payload: Uint8Array, _index: number, batch: MachineBatch): Uint8Array {
     const { command, forget, mark, piece, touch, upgrade } = Entry.decode(payload);
-    if (command !== undefined) return this.#encode(this.#applyCommand(command, batch));
+    if (command !== undefined) return this.#applyCommand(command, batch);
     let hasEffect = true;
     if (touch !== undefined) this.#records.touch(touch, batch);
     else if (mark !== undefined) this.#mark(mark);
@@ -154,39 +154,51 @@ export class GroupMachine implements RegionMachine {
     if (definition === undefined) return this.#versions.refusal(leadership);
     const { groups = 1, version = 1 } = definition;
     if (request.type === RequestType.Describe) return { touch: GroupRecord.create({ groups, time, version }) };
-    const flaw = flawOf(request, false, definition);
+    const flaw = flawOf(request, RequestType.Commands, limits.maxBatchCommands);
     if (flaw !== undefined) return refusal(Outcome.Invalid, flaw);
     if (group.version === 0 || this.#records.isForgotten(request.since)) return stale;
     const instance = this.#instances.get(request.id, definition);
     if (typeof instance === 'string') return refusal(Outcome.Unusable, instance);
     this.#hasNews = true;
-    return { command: LoggedCommand.create({ request, time, seed: random.integer(0, 2 ** 48), version }) };
+    const calls = request.calls.map((call) => ({
+      ...call,
+      refusal: call.isDelete ? '' : lackOf(call, 'command', definition),
+    }));
+    return {
+      command: LoggedCommand.create({
+        request: { ...request, calls },
+        time,
+        seed: random.integer(0, 2 ** 48),
+        version,
+      }),
+    };
   }
 
-  #applyCommand(logged: machinepb.LoggedCommand, batch: MachineBatch): machinepb.Answer {
+  #applyCommand(logged: machinepb.LoggedCommand, batch: MachineBatch): Uint8Array {
     const { id, since } = logged.request as machinepb.Request;
-    if (logged.version !== this.#records.group.version) return overtaken;
-    if (this.#records.isForgotten(since)) return stale;
+    if (logged.version !== this.#records.group.version) return this.#encode(overtaken);
+    if (this.#records.isForgotten(since)) return this.#encode(stale);
     this.#hasNews = true;
     const definition = this.#versions.current;
     // A load runs the journal, which must not have this command yet.
     const instance = definition && this.#instances.get(id, definition);
     const command = this.#records.append(id, logged, batch);
-    if (!(instance instanceof Instance)) return refusal(Outcome.Unknown, instance ?? 'the node lacks the machine');
-    const answer = instance.run(command);
-    this.#watches.changed(id);
-    return answer;
+    if (!(instance instanceof Instance))
+      return this.#encode(refusal(Outcome.Unknown, instance ?? 'the node lacks the machine'));
+    // Two messages in a row are read as one with the fields of both.
+    return Buffer.concat([instance.run(command, () => this.#watches.changed(id)), this.#encode(Answer.create())]);
   }
 
   #query(request: machinepb.Request, leadership: MachineLeadership | undefined): machinepb.Answer {
     const definition = this.#versions.current;
     if (definition === undefined) return this.#versions.refusal(leadership);
-    const flaw = flawOf(request, true, definition);
-    if (flaw !== undefined) return refusal(Outcome.Invalid, flaw);
+    const call = request.calls[0] as machinepb.Call;
+    const flaw = flawOf(request, RequestType.Query, 1) ?? lackOf(call, 'query', definition);
+    if (flaw !== '') return refusal(Outcome.Invalid, flaw);
     // What is loaded for a group without a version would outlast the choice of one.
     const instance = this.#instances.get(request.id, definition);
     if (this.#records.group.version === 0) this.#instances.drop(request.id);
-    return typeof instance === 'string' ? refusal(Outcome.Unusable, instance) : instance.query(request);
+    return typeof instance === 'string' ? refusal(Outcome.Unusable, instance) : instance.query(call);
   }
 
   #mark(id: string): void {
@@ -217,7 +229,7 @@ export class GroupMachine implements RegionMachine {
       return true;
     this.#instances.drop(id);
     this.#watches.changed(id);
-    const reason = `this replica's state differed from the leader's after ${position} commands`;
+    const reason = "this replica's state differed from the leader's";
     this.#options.onWarning({ type: 'diverged', id, reason });
     return true;
   }
@@ -235,14 +247,21 @@ export class GroupMachine implements RegionMachine {
   }
 }
 
-function flawOf(request: machinepb.Request, isQuery: boolean, definition: AnyMachineDefinition): string | undefined {
-  const { client, id, input, name, type } = request;
-  const [what, functions = {}] = isQuery ? ['query', definition.queries] : ['command', definition.commands];
-  const isTooLarge = Math.max(id.length, client.length) > limits.maxIdBytes || input.length > limits.maxInputBytes;
-  if (id === '' || isTooLarge) return 'the id or the input is out of its limits';
-  if (!isQuery && type === RequestType.Delete) return undefined;
-  if (type !== (isQuery ? RequestType.Query : RequestType.Command)) return `the request is no ${what}`;
-  if (Object.hasOwn(functions, name)) return undefined;
+function flawOf(
+  { calls, client, id, type }: machinepb.Request,
+  expected: machinepb.RequestType,
+  maxCalls: number,
+): string | undefined {
+  if (type !== expected || calls.length === 0 || calls.length > maxCalls) return 'the request is malformed';
+  const inputBytes = calls.reduce((sum, { input }) => sum + input.length, 0);
+  const isTooLarge = Math.max(id.length, client.length) > limits.maxIdBytes || inputBytes > limits.maxInputBytes;
+  return id === '' || isTooLarge ? 'the id or the input is out of its limits' : undefined;
+}
+
+/** Says that the definition lacks the function of a call; empty if it has that. */
+function lackOf({ name }: machinepb.Call, what: 'command' | 'query', definition: AnyMachineDefinition): string {
+  const functions = (what === 'query' ? definition.queries : definition.commands) ?? {};
+  if (Object.hasOwn(functions, name)) return '';
   const names = Object.keys(functions);
   const meant = nearestName(name.slice(0, 100), names);
   const advice = meant === undefined ? `it has ${names.join(', ') || 'none'}` : `did you mean ${meant}?`;

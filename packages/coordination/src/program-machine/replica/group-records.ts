@@ -83,17 +83,15 @@ export class GroupRecords {
     return time < this.#group.time - limits.receiptMs;
   }
 
-  read(id: string): StoredInstance {
+  /** `undefined` if records are missing, as after a repair that has accepted a loss. */
+  read(id: string): StoredInstance | undefined {
     const journal = this.journals.get(id);
-    const head = journal?.head ?? this.#headOf(id);
-    const whole = (key: Uint8Array): Uint8Array => {
-      const value = this.#reader.getSync(key);
-      assert(value !== undefined, "a machine's instance has all its records");
-      return value;
-    };
-    const pieces = Array.from({ length: head.pieces }, (_, number) => whole(this.#pieceKey(id, head.slot, number)));
-    const commands = journal?.sizes.map((_, at) => whole(this.#journalKey(id, head.position + at))) ?? [];
-    return { version: head.version, snapshot: Buffer.concat(pieces), commands };
+    const { pieces: length, position, slot, version } = journal?.head ?? this.#headOf(id);
+    const pieces = Array.from({ length }, (_, number) => this.#reader.getSync(this.#pieceKey(id, slot, number)));
+    const commands = journal?.sizes.map((_, at) => this.#reader.getSync(this.#journalKey(id, position + at))) ?? [];
+    const isThere = (record: Uint8Array | undefined): record is Uint8Array => record !== undefined;
+    if (!pieces.every(isThere) || !commands.every(isThere)) return undefined;
+    return { version, snapshot: Buffer.concat(pieces), commands };
   }
 
   /** Lets the time advance, and sets the version and the number of groups unless they are set. */

@@ -1,20 +1,21 @@
 import { hash } from 'node:crypto';
 import { inspect } from 'node:util';
 import { machinepb } from '@flotilla/protocol';
-import { copyBytes } from '@flotilla/runtime';
+import { copyBytes, unpooled } from '@flotilla/runtime';
 import { decodeStructured } from '@flotilla/txn-format';
 import type { AnyMachineDefinition, MachineContext } from '../definition.ts';
-import { answerOf, refusal, synchronously } from './answers.ts';
+import { limits } from '../limits.ts';
+import { answerOf, refusal, sizeOf, synchronously } from './answers.ts';
 import type { StoredInstance } from './group-records.ts';
 import { decodeState, encodeState } from './state-codec.ts';
 
-const { LoggedCommand, Outcome, RequestType, Snapshot } = machinepb;
+const { Answer, LoggedCommand, Outcome, Snapshot } = machinepb;
 
 /** The answers to the commands of one client for which that client may still wait. */
 interface Session {
   time: number;
   floor: number;
-  readonly receipts: Map<number, machinepb.Answer>;
+  readonly receipts: Map<number, Uint8Array>;
 }
 
 /** One instance in memory. Invariant: it follows from the instance's snapshot, its journal and the definition. */
@@ -32,9 +33,7 @@ export class Instance {
     const { sessions, state } = Snapshot.decode(snapshot);
     for (const { client, floor, receipts, time } of sessions) {
       // Views would keep the whole snapshot in memory.
-      const own = receipts.flatMap(({ answer, serial }) =>
-        answer === undefined ? [] : [[serial, { ...answer, value: copyBytes(answer.value) }] as const],
-      );
+      const own = receipts.map(({ answer, serial }) => [serial, copyBytes(answer)] as const);
       this.#sessions.set(client, { time, floor, receipts: new Map(own) });
     }
     if (state.length > 0) this.#state = decodeState(state);
@@ -45,9 +44,9 @@ export class Instance {
     for (const command of commands) this.run(LoggedCommand.decode(command));
   }
 
-  /** Runs a command of the journal, unless it has run before. */
-  run(command: machinepb.LoggedCommand): machinepb.Answer {
-    const { client, floor, serial } = command.request as machinepb.Request;
+  /** Runs a request of the journal, unless it has run before, and returns the encoded answer. `afterEach` follows each command. */
+  run(command: machinepb.LoggedCommand, afterEach?: () => void): Uint8Array {
+    const { calls, client, floor, serial } = command.request as machinepb.Request;
     const session = this.#sessions.getOrInsertComputed(client, () => ({ time: 0, floor: 0, receipts: new Map() }));
     const { receipts } = session;
     session.time = command.time;
@@ -58,16 +57,30 @@ export class Instance {
         receipts.delete(earlier);
       }
     }
-    if (serial < session.floor) return refusal(Outcome.Stale, 'the caller has given the command up');
-    const answer = receipts.get(serial) ?? answerOf(() => this.#execute(command));
-    receipts.set(serial, answer);
-    return answer;
+    if (serial < session.floor) return Answer.encode(refusal(Outcome.Stale, 'the caller has given the command up'));
+    return receipts.getOrInsertComputed(serial, () => {
+      const results: machinepb.Answer[] = [];
+      let bytes = 0;
+      for (const [place, call] of calls.entries()) {
+        if (bytes >= limits.maxBatchResultBytes) break;
+        const isRefused = call.refusal !== '';
+        const result = isRefused
+          ? refusal(Outcome.Invalid, call.refusal)
+          : answerOf(() => this.#execute(call, command, place));
+        results.push(result);
+        bytes += sizeOf(result);
+        afterEach?.();
+      }
+      return unpooled(Answer.encode(Answer.create({ outcome: Outcome.Done, results })));
+    });
   }
 
   /** An instance that has had no command answers from the initial state. */
-  query({ input, name }: machinepb.Request): machinepb.Answer {
+  query({ input, name }: machinepb.Call): machinepb.Answer {
     const { queries } = this.#definition;
-    return answerOf(() => functionOf(queries, name).call(queries, this.#state ?? this.#initial(), decodeInput(input)));
+    return answerOf(() =>
+      functionOf(queries, name).call(queries, this.#state ?? this.#initial(), decodeStructured(input)),
+    );
   }
 
   /** Drops the receipts that have expired, and returns all else. @throws {TypeError} for a state that cannot be stored. */
@@ -80,18 +93,17 @@ export class Instance {
     return { state: this.#state === undefined ? new Uint8Array(0) : encodeState(this.#state), sessions };
   }
 
-  #execute(command: machinepb.LoggedCommand): unknown {
-    const { input, name, type } = command.request as machinepb.Request;
-    if (type === RequestType.Delete) {
+  #execute({ input, isDelete, name }: machinepb.Call, command: machinepb.LoggedCommand, place: number): unknown {
+    if (isDelete) {
       const existed = this.#state !== undefined;
       this.#state = undefined;
       return existed;
     }
     const { commands } = this.#definition;
     const run = functionOf(commands, name);
-    const decoded = decodeInput(input);
+    const decoded = decodeStructured(input);
     this.#state ??= storable(this.#initial());
-    const context: MachineContext = { id: this.#id, time: command.time, random: randomOf(command) };
+    const context: MachineContext = { id: this.#id, time: command.time, random: randomOf(command, place) };
     return run.call(commands, this.#state, decoded, context);
   }
 
@@ -111,13 +123,9 @@ function functionOf(functions: object | undefined, name: string): (...args: unkn
   throw new TypeError(`the definition has no function ${name}`);
 }
 
-/** The state may keep the input, so that must not be a view of the log's bytes. */
-function decodeInput(input: Uint8Array): unknown {
-  return decodeStructured(copyBytes(input));
-}
-
 /** Journals are run again by later releases, so these numbers are part of the stored format. */
-function randomOf({ seed, sequence }: machinepb.LoggedCommand): () => number {
+function randomOf({ seed, sequence }: machinepb.LoggedCommand, place: number): () => number {
   let drawn = 0;
-  return () => Number(hash('sha256', `${seed} ${sequence} ${drawn++}`, 'buffer').readBigUInt64BE() >> 11n) / 2 ** 53;
+  return () =>
+    Number(hash('sha256', `${seed} ${sequence} ${place} ${drawn++}`, 'buffer').readBigUInt64BE() >> 11n) / 2 ** 53;
 }

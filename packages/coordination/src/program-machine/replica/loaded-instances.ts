@@ -60,6 +60,7 @@ export class LoadedInstances {
   #load(id: string, definition: AnyMachineDefinition): Instance | string {
     // A failure of the database is the store's business.
     const stored = this.#records.read(id);
+    if (stored === undefined) return 'some of its records are lost; restore a backup';
     try {
       return new Instance(id, definition, stored);
     } catch (error) {

@@ -1,7 +1,7 @@
 import { machinepb } from '@flotilla/protocol';
 import type { MachineSubscription } from '@flotilla/raftstore';
 import { keyText } from '@flotilla/region';
-import { type Clock, copyBytes } from '@flotilla/runtime';
+import { type Clock, withOwnBytes } from '@flotilla/runtime';
 
 const { Answer, Outcome } = machinepb;
 
@@ -35,11 +35,12 @@ export class Watches {
     const answer = this.#query(request);
     if (answer.outcome !== Outcome.Done) return onlyAnswer(answer);
     const { id } = request;
-    const key = `${keyText(request.input)} ${request.name}`;
+    const { input, name } = request.calls[0] as machinepb.Call;
+    const key = `${keyText(input)} ${name}`;
     const latest = Answer.encode(answer);
     const ofInstance = this.#byInstance.getOrInsertComputed(id, () => new Map());
     const watched = ofInstance.getOrInsertComputed(key, () => {
-      return { request: { ...request, input: copyBytes(request.input) }, readers: new Set(), latest };
+      return { request: withOwnBytes(request), readers: new Set(), latest };
     });
     const reader = new Reader(() => {
       watched.readers.delete(reader);
