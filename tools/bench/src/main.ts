@@ -4,6 +4,7 @@ import { embeddedUsage } from './embedded/suite.ts';
 import { idleUsage } from './idle/options.ts';
 import { indexesUsage } from './indexes/suite.ts';
 import { latencyUsage } from './latency/suite.ts';
+import { machinesUsage } from './machines/suite.ts';
 import { ordersUsage } from './orders/options.ts';
 import { outagesUsage } from './outages/options.ts';
 import { overloadUsage } from './overload/options.ts';
@@ -16,7 +17,7 @@ import { suites } from './suites.ts';
 const args = process.argv.slice(2);
 const isNamed = args[0] !== undefined && !args[0].startsWith('-');
 const suite = suites.get(isNamed ? (args[0] ?? '') : 'cluster');
-const usage = `usage: npm run bench -- [SUITE] [options]\nsuites: ${[...suites.keys()].join(', ')}\n\n${archiveUsage}\n\n${clusterUsage}\n\n${embeddedUsage}\n\n${idleUsage}\n\n${indexesUsage}\n\n${latencyUsage}\n\n${listsUsage}\n\n${ordersUsage}\n\n${outagesUsage}\n\n${overloadUsage}\n\n${queueUsage}\n\n${rowsUsage}\n\n${startUsage}\n`;
+const usage = `usage: npm run bench -- [SUITE] [options]\nsuites: ${[...suites.keys()].join(', ')}\n\n${archiveUsage}\n\n${clusterUsage}\n\n${embeddedUsage}\n\n${idleUsage}\n\n${indexesUsage}\n\n${latencyUsage}\n\n${listsUsage}\n\n${machinesUsage}\n\n${ordersUsage}\n\n${outagesUsage}\n\n${overloadUsage}\n\n${queueUsage}\n\n${rowsUsage}\n\n${startUsage}\n`;
 
 if (args.includes('--help')) process.stdout.write(usage);
 else if (suite === undefined) refuse(usage);

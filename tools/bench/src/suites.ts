@@ -4,6 +4,7 @@ import { runEmbeddedSuite } from './embedded/suite.ts';
 import { runIdleSuite } from './idle/suite.ts';
 import { runIndexesSuite } from './indexes/suite.ts';
 import { runLatencySuite } from './latency/suite.ts';
+import { runMachinesSuite } from './machines/suite.ts';
 import { runOrdersSuite } from './orders/suite.ts';
 import { runOutagesSuite } from './outages/suite.ts';
 import { runOverloadSuite } from './overload/suite.ts';
@@ -27,6 +28,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['indexes', runIndexesSuite],
   ['latency', runLatencySuite],
   ['lists', runListsSuite],
+  ['machines', runMachinesSuite],
   ['orders', runOrdersSuite],
   ['outages', runOutagesSuite],
   ['overload', runOverloadSuite],

@@ -11,9 +11,14 @@ const debianPath = '/usr/share/gocode';
  * Builds the load generator that drives etcd through its own client, which is written in Go; returns its path. It needs Go and the
  * client's sources (Debian: `golang-go` and `golang-etcd-server-dev`); `undefined` without them.
  */
-export async function buildEtcdGenerator(workshop: Workshop): Promise<string | undefined> {
-  const source = fileURLToPath(new URL('../../etcd-load/main.go', import.meta.url));
-  const target = join(workshop.directory, 'etcd-load');
+export function buildEtcdGenerator(workshop: Workshop): Promise<string | undefined> {
+  return buildGoProgram(workshop, 'etcd-load');
+}
+
+/** Builds the program in a folder of this package against Debian's sources, and returns its path; `undefined` if Go cannot. */
+export async function buildGoProgram(workshop: Workshop, folder: string): Promise<string | undefined> {
+  const source = fileURLToPath(new URL(`../../${folder}/main.go`, import.meta.url));
+  const target = join(workshop.directory, folder);
   const goPath = [process.env['GOPATH'], debianPath].filter((path) => path !== undefined && path !== '').join(':');
   const env = { ...process.env, GO111MODULE: 'off', GOPATH: goPath, GOFLAGS: '' };
   try {
