@@ -12,6 +12,7 @@ import { globalNamespace, type NamespaceRange, type StoreAttributes } from './se
 import type { StoreView } from './store-registry.ts';
 import { ClusterLoad } from './view/cluster-load.ts';
 import type { ClusterView, HeatView, PlacementStats } from './view/cluster-view.ts';
+import { FastestStores } from './view/fastest-stores.ts';
 import { HotRegions } from './view/hot-regions.ts';
 import { bytesPerMiB } from './view/region-size.ts';
 import type { RegionTable } from './view/region-table.ts';
@@ -64,6 +65,7 @@ export class Placement {
   readonly heat: HotRegions;
   readonly load: ClusterLoad;
   readonly pace: SlowStores;
+  readonly #fastest: FastestStores;
   readonly #options: PlacementOptions;
   readonly #startedAtMs: number;
   /** When regions were split last, monotonic. */
@@ -80,6 +82,7 @@ export class Placement {
     this.heat = new HotRegions(runtime.clock, () => settings().hotHits);
     this.load = new ClusterLoad(runtime.clock, settings);
     this.pace = new SlowStores(runtime.clock);
+    this.#fastest = new FastestStores(runtime.clock);
     this.operators = new OperatorController({
       runtime,
       settings,
@@ -130,6 +133,7 @@ export class Placement {
   observeStore(stats: schedulerpb.StoreStats): void {
     this.load.observe(stats.storeId, stats.load, largestOf(stats) > 0);
     this.pace.observe(stats, this.#options.settings().balanceByLoad && this.load.isLasting);
+    this.#fastest.observe(stats);
   }
 
   /** Takes note of a split that a leader has reported. */
@@ -230,6 +234,7 @@ export class Placement {
       usedMiB: (stats?.usedSize ?? 0) === 0 ? regionSizeMiB : (stats?.usedSize ?? 0) / bytesPerMiB,
       leaderWeight: attributes.leaderWeight,
       regionWeight: attributes.regionWeight,
+      isFastest: this.#fastest.isFastest(store.id),
       labels: locations.labelsOf(store.id),
       namespace: attributes.namespace,
       canMerge: stats?.canMerge ?? false,

@@ -1,6 +1,13 @@
 import type { Notes } from '../checker/notes.ts';
 import { placesAfter } from '../operator/influence-ledger.ts';
-import { couldLead, isHealthy, type OperatorPlan, planMoves, planTransfer } from '../operator/operator-plan.ts';
+import {
+  couldLead,
+  isHealthy,
+  isPreferenceKept,
+  type OperatorPlan,
+  planMoves,
+  planTransfer,
+} from '../operator/operator-plan.ts';
 import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { may } from '../view/store-eligibility.ts';
@@ -78,7 +85,7 @@ type HotMotive = { readonly source: string; readonly reason: string; readonly ki
 function handOver(region: RegionView, targets: readonly HotStore[], view: ClusterView, motive: HotMotive) {
   for (const { store } of targets) {
     const heir = region.region.peers.find(({ storeId }) => storeId === store.id);
-    if (heir === undefined || !couldLead(region, heir, view)) continue;
+    if (heir === undefined || !couldLead(region, heir, view) || !isPreferenceKept(region, store.id, view)) continue;
     return planTransfer(region, heir, motive);
   }
   return undefined;
@@ -95,7 +102,7 @@ function move(
   for (const { store } of targets) {
     if (!may('takePeer', store, view) || !canReplace(source, store, region, view)) continue;
     const takesLeadership = kind === 'read' && region.leader?.storeId === source.id;
-    if (takesLeadership && !may('takeLeader', store, view)) continue;
+    if (takesLeadership && !(may('takeLeader', store, view) && isPreferenceKept(region, store.id, view))) continue;
     const leader = takesLeadership ? store.id : undefined;
     const plan = planMoves(region, [{ from: source.id, to: store.id }], motive, view, leader);
     if (plan !== undefined) return plan;

@@ -1,4 +1,4 @@
-import { couldLead, heirOf, planTransfer } from '../operator/operator-plan.ts';
+import { couldLead, heirOf, isPreferenceKept, planTransfer } from '../operator/operator-plan.ts';
 import { isAtLimit } from './leader-policies.ts';
 import type { Scheduler } from './scheduler.ts';
 
@@ -34,7 +34,7 @@ export function performanceLeader(): Scheduler {
         const hasReturned = region === undefined || peer === undefined || region.leader?.storeId === storeId;
         // The leader of a busy region belongs where the load is even, which may be elsewhere by now.
         const isBusy = view.load?.isLasting === true && view.load.isWarm(regionId);
-        if (hasReturned || isBusy) origins.delete(regionId);
+        if (hasReturned || isBusy || !isPreferenceKept(region, storeId, view)) origins.delete(regionId);
         else if (!view.operators.has(regionId) && couldLead(region, peer, view)) {
           origins.delete(regionId);
           const reason = `store ${storeId} is as fast as the others again`;

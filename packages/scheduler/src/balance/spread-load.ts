@@ -22,6 +22,7 @@ import {
   planTransfer,
 } from '../operator/operator-plan.ts';
 import type { ClusterView, LoadView } from '../view/cluster-view.ts';
+import { keepsPreference } from '../view/leader-preference.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { hasRoomFor } from '../view/score.ts';
 import { may } from '../view/store-eligibility.ts';
@@ -181,7 +182,7 @@ function reliefsOf(replica: LoadedReplica, share: number, { load, source, target
   let move: Relief | undefined;
   for (const target of targets) {
     const { store } = target;
-    if (isLeader && store.leaderWeight === 0) continue;
+    if (isLeader && (store.leaderWeight === 0 || !keepsPreference(source.store, store, view))) continue;
     const follower = peers.find(({ storeId }) => storeId === store.id);
     if (follower !== undefined) {
       if (!isLeader || transfer !== undefined || !couldLead(region, follower, view)) continue;

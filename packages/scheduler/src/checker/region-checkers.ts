@@ -4,6 +4,7 @@ import type { RegionView } from '../view/region-view.ts';
 import { checkJoint, checkLearners, checkNamespace } from './member-checkers.ts';
 import { checkMerge } from './merge-checker.ts';
 import { type Notes, unread } from './notes.ts';
+import { checkPreference } from './preference-checker.ts';
 import { checkReplicas } from './replica-checker.ts';
 
 /** Decides whether one region needs a change. */
@@ -15,6 +16,7 @@ export const regionCheckers = {
   'learner-checker': checkLearners,
   'namespace-checker': checkNamespace,
   'replica-checker': checkReplicas,
+  'preference-checker': checkPreference,
   'merge-checker': checkMerge,
 } as const satisfies Readonly<Record<string, RegionChecker>>;
 
@@ -28,6 +30,8 @@ const overLimit: Readonly<Partial<Record<RegionCheckerName, (view: ClusterView) 
     operators.count('region') >= settings.regionScheduleLimit ||
     operators.count('replica') >= settings.replicaScheduleLimit,
   'replica-checker': ({ settings, operators }) => operators.count('replica') >= settings.replicaScheduleLimit,
+  'preference-checker': ({ settings, operators }) =>
+    settings.leaderPreference.length > 0 && operators.count('leader') >= settings.leaderScheduleLimit,
   'merge-checker': ({ settings, operators }) => operators.count('merge') >= settings.mergeScheduleLimit,
 };
 

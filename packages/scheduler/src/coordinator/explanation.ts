@@ -7,6 +7,7 @@ import { checkRegion, type RegionCheckerName, regionCheckers } from '../checker/
 import type { OperatorPlan } from '../operator/operator-plan.ts';
 import type { ScheduledOperator } from '../operator/running-operator.ts';
 import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
+import { keepsPreference } from '../view/leader-preference.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isWorthIt } from '../view/score.ts';
 import { barTo } from '../view/store-eligibility.ts';
@@ -48,7 +49,7 @@ export function considerRegion(region: RegionView, view: ClusterView): Considera
   const names = Object.keys(regionCheckers) as RegionCheckerName[];
   const checkers = names.flatMap((by): Consideration[] => {
     const lines = notes.get(by);
-    if (lines === undefined) return [];
+    if (lines === undefined || (by === 'preference-checker' && view.settings.leaderPreference.length === 0)) return [];
     return [{ by, decision: plan?.source === by ? describePlan(plan) : undefined, notes: lines }];
   });
   return [...checkers, considerLeader(region, view), considerMoves(region, view), considerLoad(region, view)];
@@ -70,6 +71,8 @@ function considerLeader(region: RegionView, view: ClusterView): Consideration {
     if (store === undefined || store === source) return [];
     const bar = barTo('takeLeader', store, view);
     if (bar !== undefined) return [`store ${storeId} gets no leaders, as it ${bar.reason}`];
+    if (!keepsPreference(source, store, view))
+      return [`store ${storeId} does not take the lead from store ${source.id} (setting leaderPreference)`];
     const scores = `score ${score('leader', store, view)}, against ${score('leader', source, view)} of store ${source.id}`;
     const isWorth = isWorthIt('leader', region, source, store, view);
     return [

@@ -3,6 +3,8 @@ import type { Clock } from '@flotilla/runtime';
 import { memberAddress } from '@flotilla/scheduler-client';
 import type { SchedulerCore } from '../scheduler-core.ts';
 import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
+import { isPreferred } from '../view/leader-preference.ts';
+import { may } from '../view/store-eligibility.ts';
 import {
   hasVacancy,
   isWelcome,
@@ -18,6 +20,12 @@ const mostMissing = 100;
 /** How long a vacancy waits for a node that could fill it. Such a node may never offer to. */
 const volunteersWithinMs = 5 * volunteerEveryMs;
 
+/**
+ * How long `leaderPreference` has to rank another member higher before that one gets the lead. A new leader measures the stores anew, so
+ * `fastest` waits until a store that was only slowed by its leaders has shown that.
+ */
+const preferredForMs = { labels: 10_000, fastest: 120_000 };
+
 const { Tombstone, Up } = metapb.StoreState;
 
 /** Plans the members during one term, from what the leader knows of members and stores. A member and the store of its node share an address. */
@@ -27,6 +35,8 @@ export class MemberPlanner {
   readonly #clock: Clock;
   /** When the members were last complete, or last changed. */
   #vacantSinceMs: number;
+  /** Since when a member that could lead has been preferred to this one. */
+  #outrankedSinceMs: number | undefined;
 
   constructor(core: SchedulerCore, describeMembers: () => readonly flotillapb.MemberInfo[], clock: Clock) {
     this.#core = core;
@@ -60,6 +70,29 @@ export class MemberPlanner {
     const step = nextStep(facts, isWaiting && [...stores.values()].some(couldVolunteer));
     if (step !== undefined) this.#vacantSinceMs = nowMs;
     return step;
+  }
+
+  /** The member that should lead instead of this one by `leaderPreference`, if any. It is named once, and again after the same wait. */
+  preferredLeader(): number | undefined {
+    const heirId = this.#core.control.settings.leaderPreference.length === 0 ? undefined : this.#bestRanked();
+    const nowMs = this.#clock.monotonicMs();
+    this.#outrankedSinceMs = heirId === undefined ? undefined : (this.#outrankedSinceMs ?? nowMs);
+    const waitMs = preferredForMs[this.#core.control.settings.leaderPreference === 'fastest' ? 'fastest' : 'labels'];
+    if (this.#outrankedSinceMs === undefined || nowMs - this.#outrankedSinceMs < waitMs) return undefined;
+    this.#outrankedSinceMs = undefined;
+    return heirId;
+  }
+
+  #bestRanked(): number | undefined {
+    const view = this.#core.placement.view();
+    const { members } = this.#facts(this.#storesByAddress(view), view);
+    let best = members.find(({ isLeader }) => isLeader);
+    for (const member of members) {
+      const { isAlive, isCaughtUp, isVoter, store } = member;
+      if (!(isVoter && isAlive && isCaughtUp) || store === undefined || best?.store === undefined) continue;
+      if (may('takeLeader', store, view) && isPreferred(store, best.store, view)) best = member;
+    }
+    return best?.isLeader === false ? best.id : undefined;
   }
 
   #facts(stores: ReadonlyMap<string, PlacementStats>, { settings }: ClusterView): MemberFacts {

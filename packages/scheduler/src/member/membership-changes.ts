@@ -165,6 +165,10 @@ export class MembershipChanges {
         term,
       );
     } else if (step !== undefined) await this.#remove(step.id, step.reason);
+    else {
+      const heirId = this.#planning?.planner.preferredLeader();
+      if (heirId !== undefined) return this.#parts.transferLead(heirId);
+    }
     if (core.emptiedStores().length > 0) await core.buryEmptyStores();
   }
 

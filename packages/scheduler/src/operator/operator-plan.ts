@@ -2,6 +2,7 @@ import { eraftpb, metapb } from '@flotilla/protocol';
 import { epochOf } from '@flotilla/region';
 import type { OperatorStep } from '@flotilla/scheduler-client';
 import type { ClusterView, OperatorKind, PlacementStats } from '../view/cluster-view.ts';
+import { isPreferred, keepsPreference } from '../view/leader-preference.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { leaderScore, sharedLevels } from '../view/score.ts';
 import { may } from '../view/store-eligibility.ts';
@@ -158,12 +159,20 @@ export function planOf(
   return { regionId: region.id, source, reason, kinds, priority, steps, epoch: epochOf(region) };
 }
 
-/** The peer that should lead next: of those that could, the one on the store with the lowest leader score. */
+/** The peer that should lead next: of those that could, and that `leaderPreference` ranks best, the one on the store with the lowest leader score. */
 export function heirOf(view: RegionView, peers: readonly metapb.Peer[], cluster: ClusterView): metapb.Peer | undefined {
+  const able = peers.filter((peer) => couldLead(view, peer, cluster));
+  const storeOf = ({ storeId }: metapb.Peer) => cluster.stores.get(storeId) as PlacementStats;
   return leastLedBy(
-    peers.filter((peer) => couldLead(view, peer, cluster)),
+    able.filter((peer) => !able.some((other) => isPreferred(storeOf(other), storeOf(peer), cluster))),
     cluster,
   );
+}
+
+/** Whether `leaderPreference` lets a store take the lead from a leader that could stay. */
+export function isPreferenceKept({ leader }: RegionView, storeId: number, cluster: ClusterView): boolean {
+  const [from, to] = [cluster.stores.get(leader?.storeId ?? 0), cluster.stores.get(storeId)];
+  return from === undefined || to === undefined || keepsPreference(from, to, cluster);
 }
 
 /** The peer on the store with the lowest leader score. */

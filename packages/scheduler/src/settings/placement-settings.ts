@@ -50,6 +50,13 @@ const rules = {
   oneWayMerge: flag(false, 'whether regions merge into the next one only'),
   storeLimitPerMin: number(0, 0, 1e6, 'replicas that a store may get in a minute; 0: any number'),
   rejectLeader: labels([], 'stores with one of these labels lead nothing, such as role=backup'),
+  leaderPreference: rule(
+    [],
+    'stores with the first of these labels lead if they can, then those with the next, such as zone=a,zone=b; or fastest',
+    (value) =>
+      value === 'fastest' || (Array.isArray(value) && value.every((each) => isLabel(each) && each.value !== '')),
+    'fastest, or labels such as zone=a,zone=b',
+  ) as Rule<'fastest' | readonly LabelMatch[]>,
   peerOperatorTimeoutSec: number(600, 1, 86_400, 'time for a change that moves replicas'),
   leaderOperatorTimeoutSec: number(10, 1, 86_400, 'time for a change that moves leadership only'),
   patrolBatch: whole(128, 1, 100_000, 'regions that are looked at in one go'),
@@ -128,7 +135,8 @@ export function parseSetting(name: string, written: string): unknown {
     .split(',')
     .map((part) => part.trim())
     .filter((part) => part !== '');
-  if (name === 'rejectLeader') {
+  if (name === 'leaderPreference' && written.trim() === 'fastest') return 'fastest';
+  if (name === 'rejectLeader' || name === 'leaderPreference') {
     return parts.map((part) => {
       const [key = '', ...value] = part.split('=');
       return { key, value: value.join('=') };
@@ -178,9 +186,11 @@ function names(initial: readonly string[], description: string): Rule<readonly s
   return rule(initial, description, fits, 'names, with commas between them');
 }
 
+function isLabel(each: Partial<LabelMatch> | null): boolean {
+  return typeof each?.value === 'string' && typeof each.key === 'string' && each.key !== '';
+}
+
 function labels(initial: readonly LabelMatch[], description: string): Rule<readonly LabelMatch[]> {
-  const isLabel = (each: Partial<LabelMatch> | null): boolean =>
-    typeof each === 'object' && each !== null && typeof each.value === 'string' && Boolean(each.key);
   return rule(
     initial,
     description,

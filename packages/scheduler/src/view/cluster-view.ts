@@ -33,6 +33,8 @@ export interface PlacementStats {
   /** The store's share of leaders relative to a store of weight 1. */
   readonly leaderWeight: number;
   readonly regionWeight: number;
+  /** Whether its syncs are about as fast as the best store's; unset while that is being measured. */
+  readonly isFastest?: boolean | undefined;
   /** In lower case, keys and values. */
   readonly labels: ReadonlyMap<string, string>;
   readonly namespace: string;

@@ -1,4 +1,5 @@
 import type { ClusterView, Influence, PlacementStats } from './cluster-view.ts';
+import { keepsPreference } from './leader-preference.ts';
 import { bytesPerMiB, sizeInMiB } from './region-size.ts';
 import type { RegionView } from './region-view.ts';
 
@@ -99,6 +100,7 @@ export function expectedScore(load: Load, store: PlacementStats, view: ClusterVi
  * Whether it is worth moving a region's leader, or a replica, from one store to another: the source has to stay the fuller one
  * after the move, by a tolerance on both sides. Free space counts only beyond its recent swings: the stores measure it at different
  * moments, and replicas would follow every file that another program writes. Between stores that share a disk only sizes count.
+ * Leaders are balanced only within a rank of `leaderPreference`.
  */
 export function isWorthIt(
   load: Load,
@@ -107,7 +109,11 @@ export function isWorthIt(
   target: PlacementStats,
   view: ClusterView,
 ): boolean {
-  const tolerance = toleranceOf(load, region, view);
+  if (load === 'leader' && !(keepsPreference(source, target, view) && keepsPreference(target, source, view)))
+    return false;
+  const isWeighed =
+    load === 'leader' && source.leaderWeight !== target.leaderWeight && view.settings.tolerantSizeRatio === 0;
+  const tolerance = isWeighed ? halfLeader(region, view) : toleranceOf(load, region, view);
   const under = (store: PlacementStats) => Math.abs(influenceOf(load, view.operators.influenceOn(store.id), view));
   if (load === 'region' && sharesDisk(source, target)) {
     const sizeOf = (store: PlacementStats, delta: number): number =>
@@ -121,6 +127,15 @@ export function isWorthIt(
     scoreOf(load, swung(source, 1), view, -under(source) - tolerance) >
     scoreOf(load, swung(target, -1), view, under(target) + tolerance)
   );
+}
+
+/**
+ * The tolerance between stores of different leader weights, which have to count in a cluster of a few regions too. Half a leader is the least
+ * with which the move back is never worth it. Source: the apportionment of Sainte-Laguë.
+ */
+function halfLeader(region: RegionView | undefined, { regions, settings }: ClusterView): number {
+  if (settings.leaderSchedulePolicy === 'count') return 0.5;
+  return Math.max(region === undefined ? 0 : sizeInMiB(region), regions.averageBytes / bytesPerMiB) / 2;
 }
 
 /** Whether two stores keep their data on the same file system, so that a move between them frees no space. */

@@ -1,4 +1,5 @@
 import { metapb } from '@flotilla/protocol';
+import type { LabelMatch } from '../settings/placement-settings.ts';
 import type { ClusterView, PlacementStats } from './cluster-view.ts';
 
 /** Something that a store may do or not. */
@@ -62,8 +63,13 @@ export function isDown({ silentSec }: PlacementStats, { settings }: Pick<Cluster
 }
 
 /** Whether the store has a label of those that must not lead. */
-export function rejectsLeaders({ labels }: PlacementStats, { settings }: Pick<ClusterView, 'settings'>): boolean {
-  return settings.rejectLeader.some(({ key, value }) => labels.get(key.toLowerCase()) === value.toLowerCase());
+export function rejectsLeaders(store: PlacementStats, { settings }: Pick<ClusterView, 'settings'>): boolean {
+  return settings.rejectLeader.some((label) => hasLabel(store, label));
+}
+
+/** Whether the store has the label, in any letter case. */
+export function hasLabel({ labels }: PlacementStats, { key, value }: LabelMatch): boolean {
+  return labels.get(key.toLowerCase()) === value.toLowerCase();
 }
 
 function hasTooManySnapshots({ snapshots }: PlacementStats, { settings }: EligibilityContext): boolean {
