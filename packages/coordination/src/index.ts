@@ -165,6 +165,7 @@ export type {
 } from './registry/registration.ts';
 export { NotRegisteredError, RegisteredElsewhereError } from './registry/registry-error.ts';
 export type {
+  ChooseOptions,
   ConnectionOptions,
   DiscoverOptions,
   OutlierRules,

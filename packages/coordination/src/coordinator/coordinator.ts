@@ -125,7 +125,10 @@ export class Coordinator implements AsyncDisposable {
         config: this.config.serviceRegistry,
       });
       const calls = ['register', 'deregister', 'updateHealth', 'setDraining', 'discover', 'get', 'names'] as const;
-      this.#registry = { inner, outer: this.#observed(inner, 'serviceRegistry', [...calls, 'getConnection']) };
+      this.#registry = {
+        inner,
+        outer: this.#observed(inner, 'serviceRegistry', [...calls, 'choose', 'getConnection']),
+      };
     }
     return this.#registry.outer;
   }

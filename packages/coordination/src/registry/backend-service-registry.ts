@@ -12,6 +12,7 @@ import { FeedPool } from './feed-pool.ts';
 import type { HealthProber } from './health-check.ts';
 import { HealthChecks } from './health-checks.ts';
 import type { HealthMonitor } from './health-monitor.ts';
+import { checkChoice, InstanceChooser } from './instance-chooser.ts';
 import { KeptRegistration, type SessionOpener } from './kept-registration.ts';
 import { networkProber } from './network-prober.ts';
 import { readPagedRange } from './paged-range.ts';
@@ -20,6 +21,7 @@ import type { Registration } from './registration.ts';
 import { checkOptionsOf } from './registry-checks.ts';
 import { NotRegisteredError } from './registry-error.ts';
 import type {
+  ChooseOptions,
   ConnectionOptions,
   DiscoverOptions,
   RegistryCallOptions,
@@ -66,6 +68,7 @@ class BackendServiceRegistry implements ServiceRegistry {
   readonly #store: RecordStore;
   readonly #feeds: FeedPool;
   readonly #checks: HealthChecks;
+  #chooser: InstanceChooser | undefined;
   readonly #registrations = new Set<KeptRegistration>();
   readonly #watches = new Set<FeedWatch>();
   readonly #singleClose: SingleClose;
@@ -169,6 +172,26 @@ class BackendServiceRegistry implements ServiceRegistry {
       // A list that somebody else's call began may be older than this call.
       if (!isNew && (maxAgeMs === undefined || feed.ageMs > maxAgeMs)) await feed.refresh(signal);
       return feed.list(options);
+    } finally {
+      release();
+    }
+  }
+
+  async choose(name: string, given: ChooseOptions = {}): Promise<ServiceInfo | undefined> {
+    const options = checkOptionsOf.choose(given);
+    this.#checkOpen();
+    checkNames('choosing an instance', name);
+    checkChoice(options);
+    throwIfCancelled(options.signal, 'choosing an instance');
+    const { feed, release } = this.#feeds.use(name);
+    try {
+      await feed.load(options.signal);
+      this.#chooser ??= new InstanceChooser(this.#runtime.random.fork('choice of instances'));
+      const chosen = this.#chooser.choose(feed, options);
+      if (chosen !== undefined || feed.list(options).isStale) return chosen;
+      // An instance that has just registered may not have reached the watch.
+      await feed.refresh(options.signal);
+      return this.#chooser.choose(feed, options);
     } finally {
       release();
     }

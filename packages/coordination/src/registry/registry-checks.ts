@@ -1,6 +1,7 @@
 import { closeOptionCheck } from '@flotilla/runtime';
 import { optionCheck } from '../coordination-error.ts';
 import type {
+  ChooseOptions,
   ConnectionOptions,
   DiscoverOptions,
   OutlierRules,
@@ -32,6 +33,7 @@ export const checkOptionsOf = {
   lastHeartbeatOf: optionCheck<RegistryCallOptions>('services.lastHeartbeatOf', call),
   names: optionCheck<RegistryCallOptions>('services.names', call),
   discover: optionCheck<DiscoverOptions>('services.discover', { ...query, maxAgeMs: true }),
+  choose: optionCheck<ChooseOptions>('services.choose', { ...query, strategy: true, stickyKey: true, zone: true }),
   watch: optionCheck<ServiceWatchOptions>('services.watch', query, {
     forFunction: 'A watch calls no function: read its lists with for await.',
   }),

@@ -14,6 +14,16 @@ export interface DiscoverOptions extends ServiceQuery, RegistryCallOptions {
   readonly maxAgeMs?: Milliseconds | undefined;
 }
 
+/** The instances to choose from, and how. */
+export interface ChooseOptions extends ServiceQuery, RegistryCallOptions {
+  /** `weighted` unless given, which takes instances without the metadata `weight` in turn; `sticky` with a `stickyKey`. */
+  readonly strategy?: 'weighted' | 'roundRobin' | 'random' | 'sticky' | undefined;
+  /** Calls with the same key get the same instance, as long as it is there. */
+  readonly stickyKey?: string | undefined;
+  /** Prefers instances whose metadata `zone` is this one, as long as there is one. */
+  readonly zone?: string | undefined;
+}
+
 /** The target of a watch. */
 export interface ServiceWatchOptions extends ServiceQuery, RegistryCallOptions {}
 

@@ -28,6 +28,8 @@ export interface ServiceDirectory extends AsyncDisposable {
   register(registration: ServiceRegistration, options?: RegistryCallOptions): Promise<KeptInstance>;
   /** The instances of a service; the last list that was known where the registry cannot be asked, which then says `isStale`. */
   discover(name: string, options?: DiscoverOptions): Promise<ServiceList>;
+  /** The instance to call next, by weights; undefined when the service has none. */
+  choose(name: string, options?: RegistryCallOptions): Promise<ServiceInfo | undefined>;
   /** Full lists of a service, one for each change that the reader has time for. */
   watch(name: string, options?: ServiceWatchOptions): ServiceWatch;
   /** A gRPC channel that follows the service. Resolves at once: calls wait for the first list. */

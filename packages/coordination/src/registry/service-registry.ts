@@ -5,6 +5,7 @@ import type { HealthCheck } from './health-check.ts';
 import type { HealthMonitor, HealthReport } from './health-monitor.ts';
 import type { Registration, RegistrationConflict } from './registration.ts';
 import type {
+  ChooseOptions,
   ConnectionOptions,
   DiscoverOptions,
   RegistryCallOptions,
@@ -68,6 +69,13 @@ export interface ServiceRegistry extends ServiceDirectory {
    * @throws {ConnectionError} with code `connection` when nothing is known yet.
    */
   discover(name: string, options?: DiscoverOptions): Promise<ServiceList>;
+  /**
+   * The instance to call next, balanced as by a channel; undefined when the service has none. It chooses from a list that a watch
+   * keeps up to date, and asks the backend only when that has no instance. While the backend is away, the last list counts.
+   *
+   * @throws {ConnectionError} with code `connection` when nothing is known yet.
+   */
+  choose(name: string, options?: ChooseOptions): Promise<ServiceInfo | undefined>;
   /** One instance, whatever its health; undefined when it is not registered. */
   get(name: string, instanceId: string, options?: RegistryCallOptions): Promise<ServiceInfo | undefined>;
   /**

@@ -2,6 +2,7 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../../../test-harness/test/until.ts';
 import {
+  type ChooseOptions,
   type CoordinationBackend,
   createServiceRegistry,
   type Registration,
@@ -99,6 +100,35 @@ export function testRegistry(open: () => Promise<SuiteServer>): void {
     await registration.close();
     expect(idsOf(await other.registry.discover(name))).toEqual([]);
     expect(await other.registry.names()).not.toContain(name);
+  });
+
+  test('chooses instances by weight, zone and key, and none that drains', async () => {
+    const name = freshName();
+    const chosen = async (count: number, options?: ChooseOptions): Promise<string> => {
+      const calls = Array.from({ length: count }, () => other.registry.choose(name, options));
+      return (await Promise.all(calls)).map((instance) => instance?.instanceId ?? '-').join('');
+    };
+    expect(await chosen(1)).toBe('-');
+    const add = (instanceId: string, metadata: Record<string, string>) =>
+      one.registry.register({ name, instanceId, address: '10.0.0.1:80', metadata });
+    await add('a', { weight: '2', zone: 'east' });
+    expect(await chosen(1)).toBe('a');
+    await add('b', { zone: 'west' });
+    await add('c', { zone: 'west' });
+    await other.registry.discover(name);
+    expect(await chosen(8)).toBe('abcaabca');
+    // Calls with other options take no turn of these.
+    let inTurn = '';
+    for (const _ of [1, 2, 3])
+      inTurn += (await chosen(1, { strategy: 'roundRobin' })) + (await chosen(1, { zone: 'west' }));
+    expect(inTurn).toBe('abbccb');
+    expect(await chosen(4, { stickyKey: 'ann' })).toMatch(/^(\w)\1{3}$/);
+    await one.registry.setDraining(name, 'a', true);
+    await other.registry.discover(name);
+    expect(await chosen(2, { zone: 'east' })).toMatch(/^(bc|cb)$/);
+    for (const options of [{ strategy: 'leastConn' }, { strategy: 'random', stickyKey: 'ann' }]) {
+      await expect(chosen(1, options as ChooseOptions)).rejects.toMatchObject({ code: 'validation' });
+    }
   });
 
   test('keeps the lease when health changes, so that the instance of a dead process goes', async () => {

@@ -13,6 +13,7 @@ export {
   type CallOptions,
   type CampaignOptions,
   CancelledError,
+  type ChooseOptions,
   type ClientChannel,
   ClosedError,
   type CloseOptions,

@@ -28,6 +28,12 @@ export function weightOf({ metadata }: ServiceInfo): number {
   return weight >= 0 ? Math.min(weight, maxWeight) : defaultWeight;
 }
 
+/** The members whose metadata `zone` is this one; all of them if there is none. */
+export function nearestOf<M extends Member>(members: readonly M[], zone: string | undefined): readonly M[] {
+  const near = zone === undefined ? [] : members.filter(({ instance }) => instance.metadata['zone'] === zone);
+  return near.length > 0 ? near : members;
+}
+
 /** The index of the first member whose id comes after `id`; the number of members when there is none. */
 export function indexAfter(members: readonly Member[], id: string): number {
   return firstWhere(0, members.length, (index) => (members[index] as Member).instance.instanceId > id);

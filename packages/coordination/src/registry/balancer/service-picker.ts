@@ -1,6 +1,7 @@
 import { experimental, status } from '@grpc/grpc-js';
 import type { BalancedInstance } from './balanced-instance.ts';
 import type { ChannelContext } from './channel-context.ts';
+import { nearestOf } from './member.ts';
 
 /** Statuses that speak against the instance rather than against the request. */
 const failures: ReadonlySet<status> = new Set([
@@ -48,10 +49,7 @@ export class ServicePicker implements experimental.Picker {
   #candidates(): readonly BalancedInstance[] {
     const { detector, zone } = this.#context;
     const good = this.#ready.filter(({ instance }) => !detector.isEjected(instance.instanceId));
-    const usable = good.length > 0 ? good : this.#ready;
-    if (zone === undefined) return usable;
-    const near = usable.filter(({ instance }) => instance.metadata['zone'] === zone);
-    return near.length > 0 ? near : usable;
+    return nearestOf(good.length > 0 ? good : this.#ready, zone);
   }
 
   /** A request that was given to an instance begins before deferred work runs; those that were cancelled never do. */
