@@ -106,8 +106,12 @@ export interface OpenRaftStoreOptions {
   readonly schedulerMarks?: (() => Uint8Array | undefined) | undefined;
   /** With it, a store that gets far less CPU time than the others hands over what it leads. */
   readonly cpuGauge?: CpuGauge | undefined;
-  /** Whether snapshots and split checks work on threads that open the same kv database (by default), or in this thread. */
-  readonly taskWorkers?: 'inline' | 'thread' | undefined;
+  /**
+   * Whether snapshots and split checks work on threads that open the same kv database (by default), or in this thread. `lazy` is for a store
+   * inside a program: only long tasks get a thread, and an idle one does not keep the process alive. Without a directory, or where a
+   * bundler has left the threads' modules behind, it is `inline`.
+   */
+  readonly taskWorkers?: 'inline' | 'thread' | 'lazy' | undefined;
   /** The state machines that replicas of this cluster have, the same on all of its stores; none unless given. */
   readonly machines?: RegionMachineList | undefined;
   /** For simulations: gives each handler of an inline worker a `HandlerLife`, which can end the handler in the middle of a task. */

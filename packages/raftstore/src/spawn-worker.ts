@@ -20,17 +20,18 @@ type InlinePlace<Resources extends object> = {
   readonly createLife?: (() => HandlerLife) | undefined;
 } & Resources;
 
-/** Spawns a worker where `place` says. `entry` is the module that the thread runs; `createHandler` makes the handler for this one. */
+/** Spawns a worker where `place` says. `entry` returns the module that the thread runs; `createHandler` makes the handler for this one. */
 export function spawnWorker<Task, Result, ThreadData extends object, Resources extends object>(
   place: WorkerPlace<ThreadData, Resources>,
-  options: TaskWorkerOptions<Task, Result> & Pick<ThreadWorkerOptions<Task, Result>, 'resourceLimits'>,
-  entry: URL,
+  options: TaskWorkerOptions<Task, Result> &
+    Pick<ThreadWorkerOptions<Task, Result>, 'resourceLimits' | 'releasesProcess'>,
+  entry: () => URL,
   createHandler: (
     place: InlinePlace<Resources>,
     guard: ResourceGuard,
   ) => ReturnType<InlineWorkerOptions<Task, Result>['createHandler']>,
 ): TaskWorker<Task> {
-  if (place.type === 'thread') return spawnThreadWorker({ ...options, entry, workerData: place });
+  if (place.type === 'thread') return spawnThreadWorker({ ...options, entry: entry(), workerData: place });
   const { createLife } = place;
   return spawnInlineWorker({ ...options, createLife, createHandler: (guard) => createHandler(place, guard) });
 }

@@ -1,4 +1,5 @@
-import type { HandlerLife, TaskWorker } from '@flotilla/actor';
+import { existsSync } from 'node:fs';
+import type { HandlerLife, TaskFailure, TaskWorker } from '@flotilla/actor';
 import type { Engine, RaftLogStore } from '@flotilla/engine';
 import { assert, type Logger, type Runtime } from '@flotilla/runtime';
 import type { AppliedWrites } from './log-gc-worker/handler.ts';
@@ -9,11 +10,12 @@ import { spawnRegionWorker } from './region-worker/spawn.ts';
 import { RateLimiter } from './snapshot/rate-limiter.ts';
 import type { SnapshotDirectory } from './snapshot/snapshot-directory.ts';
 import type { SplitCheckResult, SplitCheckTask } from './split-check-worker/message.ts';
-import { spawnSplitCheckWorker } from './split-check-worker/spawn.ts';
+import { type SplitCheckWorkerPlace, spawnSplitCheckWorker, splitCheckEntry } from './split-check-worker/spawn.ts';
+import { TwoPlaceWorker } from './split-check-worker/two-place-worker.ts';
 
 /** The dependencies of the task workers of a store. */
 export interface TaskWorkersOptions {
-  readonly mode: 'inline' | 'thread';
+  readonly mode: 'inline' | 'thread' | 'lazy';
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly kvEngine: Engine;
@@ -55,8 +57,6 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
   const { mode, runtime, logger, kvEngine, logStore, directory, directoryPath, onRegionResult } = options;
   const { onRegionTaskEnd, onSplitCheckResult } = options;
   const { capacity, deadlineMs, maxSnapshotBytesPerSecond } = options;
-  const idleMs = mode === 'thread' ? threadIdleMs : undefined;
-  const shared = { capacity, deadlineMs, idleMs, timers: runtime.timers, logger };
   const kvPath = kvEngine.path;
   if (mode === 'thread') {
     assert(
@@ -68,7 +68,12 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
     const { createTaskLife } = options;
     return createTaskLife === undefined ? undefined : () => createTaskLife(worker);
   };
-  const onThreads = mode === 'thread' && kvPath !== undefined && directoryPath !== undefined;
+  const onThreads =
+    kvPath !== undefined &&
+    directoryPath !== undefined &&
+    (mode === 'thread' || (mode === 'lazy' && hasThreadModules()));
+  const idleMs = onThreads ? threadIdleMs : undefined;
+  const shared = { capacity, deadlineMs, idleMs, releasesProcess: mode === 'lazy', timers: runtime.timers, logger };
   const region = spawnRegionWorker(
     onThreads
       ? { type: 'thread', kvPath, snapshotPath: directoryPath, maxSnapshotBytesPerSecond }
@@ -105,6 +110,7 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
       logStore,
       applied: options.applied,
       onThread: onThreads,
+      isLazy: mode === 'lazy',
       shrinkIntervalMs: options.logGcIntervalMs,
       createLife: lifeOf('raft-log-gc'),
     },
@@ -119,20 +125,33 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
       },
     },
   );
-  const splitCheck = spawnSplitCheckWorker(
-    onThreads ? { type: 'thread', kvPath } : { type: 'inline', engine: kvEngine, createLife: lifeOf('split-check') },
-    {
+  const spawnSplitCheck = (place: SplitCheckWorkerPlace): TaskWorker<SplitCheckTask> =>
+    spawnSplitCheckWorker(place, {
       ...shared,
+      idleMs: place.type === 'thread' ? idleMs : undefined,
       name: 'split-check',
       onResult: onSplitCheckResult,
-      onFailure: ({ task, code, cause }) => {
-        const message = Error.isError(cause) ? cause.message : String(cause ?? code);
-        const { regionId, mode } = task;
-        onSplitCheckResult({ type: 'failed', regionId, mode, code: codeOf(cause) ?? code, message });
-      },
-    },
-  );
-  return { region, logGc, splitCheck };
+      onFailure: (failure) => onSplitCheckResult(failedCheck(failure)),
+    });
+  const inline = () => spawnSplitCheck({ type: 'inline', engine: kvEngine, createLife: lifeOf('split-check') });
+  if (!onThreads) return { region, logGc, splitCheck: inline() };
+  const thread = spawnSplitCheck({ type: 'thread', kvPath });
+  return { region, logGc, splitCheck: mode === 'lazy' ? new TwoPlaceWorker(inline(), thread) : thread };
+}
+
+/** A bundler leaves the modules of all threads behind, or of none. */
+function hasThreadModules(): boolean {
+  try {
+    return existsSync(splitCheckEntry());
+  } catch {
+    // A bundle in CommonJS has no address.
+    return false;
+  }
+}
+
+function failedCheck({ task: { regionId, mode }, code, cause }: TaskFailure<SplitCheckTask>): SplitCheckResult {
+  const message = Error.isError(cause) ? cause.message : String(cause ?? code);
+  return { type: 'failed', regionId, mode, code: codeOf(cause) ?? code, message };
 }
 
 function codeOf(cause: unknown): string | undefined {

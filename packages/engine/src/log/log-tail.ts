@@ -37,6 +37,9 @@ export class LogTail {
     this.#segments = segments;
     this.#sizes = sizes;
     this.spares = new SpareFiles(files, sizes.segmentBytes / 2);
+    // A process that adds little to a segment may be a short run, whose close must not wait for a whole file of zeros.
+    const found = segments.at(-1);
+    if (found !== undefined && found.end > sizes.segmentBytes / 4) this.#orderedBy = found;
   }
 
   /** The segment for a record of so many bytes, if it can be written there at once. */

@@ -1,3 +1,5 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import {
   type HandlerLife,
   type SendOutcome,
@@ -8,6 +10,7 @@ import {
 } from '@flotilla/actor';
 import { LogEngine, RaftLogStore } from '@flotilla/engine';
 import type { Logger, TimerHandle } from '@flotilla/runtime';
+import { joinedStats } from '../joined-stats.ts';
 import { type AppliedWrites, LogGcHandler } from './handler.ts';
 import type { LogGcResult, LogGcTask } from './message.ts';
 import { SegmentThread } from './segment-thread.ts';
@@ -18,6 +21,8 @@ export interface LogGcWorkerPlace {
   readonly applied: AppliedWrites;
   /** Whether a thread prepares and removes the log's segment files. */
   readonly onThread?: boolean | undefined;
+  /** Whether the removal of a file does not start that thread, which would cost a short run more than the removal. */
+  readonly isLazy?: boolean | undefined;
   /** How often the log is asked to give space back; by default never. */
   readonly shrinkIntervalMs?: number | undefined;
   readonly createLife?: (() => HandlerLife) | undefined;
@@ -45,7 +50,7 @@ class LogGcWorker implements TaskWorker<LogGcTask> {
   #shrinking: Promise<void> | undefined;
 
   constructor(place: LogGcWorkerPlace, options: TaskWorkerOptions<LogGcTask, LogGcResult>) {
-    const { applied, createLife, logStore, onThread, shrinkIntervalMs } = place;
+    const { applied, createLife, isLazy, logStore, onThread, shrinkIntervalMs } = place;
     const { engine } = logStore;
     this.name = options.name;
     this.#deletions = spawnInlineWorker({
@@ -60,9 +65,14 @@ class LogGcWorker implements TaskWorker<LogGcTask> {
       this.#timer = options.timers.every(shrinkIntervalMs, () => this.#shrink(engine, options.logger));
     }
     if (onThread !== true || engine.path === undefined) return;
-    const thread = new SegmentThread(engine.path, options);
+    const { path } = engine;
+    const thread = new SegmentThread(path, options);
     this.#thread = thread;
-    engine.useSegmentWorker((task) => thread.perform(task));
+    engine.useSegmentWorker(async (task) => {
+      if (isLazy !== true || task.type !== 'remove' || thread.stats.threadId !== undefined) return thread.perform(task);
+      await rm(join(path, task.name), { force: true });
+      return 0;
+    });
   }
 
   get pending(): number {
@@ -71,17 +81,7 @@ class LogGcWorker implements TaskWorker<LogGcTask> {
 
   get stats(): TaskWorkerStats {
     const own = this.#deletions.stats;
-    if (this.#thread === undefined) return own;
-    const thread = this.#thread.stats;
-    return {
-      ...thread,
-      done: own.done + thread.done,
-      failed: own.failed + thread.failed,
-      retried: own.retried + thread.retried,
-      replaced: own.replaced + thread.replaced,
-      pending: own.pending + thread.pending,
-      isRunning: own.isRunning || thread.isRunning,
-    };
+    return this.#thread === undefined ? own : joinedStats(own, this.#thread.stats);
   }
 
   schedule(task: LogGcTask): SendOutcome {

@@ -17,7 +17,7 @@ export function spawnRegionWorker(
   place: RegionWorkerPlace,
   options: TaskWorkerOptions<RegionTask, RegionTaskResult>,
 ): TaskWorker<RegionTask> {
-  const entry = new URL('../../dist/region-worker/entry.bundle.js', import.meta.url);
+  const entry = () => new URL('../../dist/region-worker/entry.bundle.js', import.meta.url);
   return spawnWorker(place, options, entry, ({ directory, engine, limiter }, guard) => {
     return new RegionTaskHandler(guard(engine), guard(directory), limiter);
   });

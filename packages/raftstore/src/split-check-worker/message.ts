@@ -11,6 +11,8 @@ export interface SplitCheckTask {
   readonly mode: 'size' | 'middle';
   /** Takes the size from the database's tables, without reading the region. The tables are compressed, and lack the latest writes. */
   readonly isEstimate?: boolean | undefined;
+  /** The region's size as far as it is known. */
+  readonly expectedBytes?: number | undefined;
   /** Set for a region that may grow. No more than the task's `maxBytes` of it are read, and it is only ever halved. */
   readonly growth?: GrowthCheck | undefined;
   /** Bytes of keys and values from which on a region is too large. */

@@ -10,16 +10,20 @@ export type SplitCheckWorkerPlace = WorkerPlace<SplitCheckThreadData>;
 /** A measurement keeps nothing of what it reads, and the buffers of a page stay until the young generation is full. */
 const resourceLimits = { maxYoungGenerationSizeMb: 6 };
 
+/** The module that the thread runs. */
+export function splitCheckEntry(): URL {
+  return new URL('../../dist/split-check-worker/entry.bundle.js', import.meta.url);
+}
+
 /** Spawns the worker that measures regions and finds where to split them. */
 export function spawnSplitCheckWorker(
   place: SplitCheckWorkerPlace,
   options: TaskWorkerOptions<SplitCheckTask, SplitCheckResult>,
 ): TaskWorker<SplitCheckTask> {
-  const entry = new URL('../../dist/split-check-worker/entry.bundle.js', import.meta.url);
   return spawnWorker(
     place,
     { ...options, resourceLimits },
-    entry,
+    splitCheckEntry,
     ({ engine }, guard) => new SplitCheckHandler(guard(engine)),
   );
 }

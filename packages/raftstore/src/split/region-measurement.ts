@@ -49,6 +49,7 @@ function taskOf(peer: Replica, mode: SplitCheckTask['mode']): SplitCheckTask {
     startKey: region.startKey,
     endKey: region.endKey,
     mode,
+    expectedBytes: peer.sizeEstimate.size?.bytes,
     maxBytes: regionMaxBytes,
     splitBytes: regionSplitBytes,
     maxSplitKeys,

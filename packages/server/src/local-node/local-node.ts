@@ -61,7 +61,7 @@ export interface LocalNode {
   close(): Promise<void>;
 }
 
-/** A measurement reads a whole region on the program's own thread, and a store that is alone gains little from small regions. */
+/** A measurement reads a whole region with the program's CPU time, and a store that is alone gains little from small regions. */
 const measuring: Partial<RaftStoreConfig> = { measuresLazily: true, regionMaxBytes: 384 * 1024 * 1024 };
 
 /**
@@ -129,7 +129,7 @@ async function openParts(
     schedulerClient,
     storeAddress: noAddress,
     config: { ...measuring, grownRegionBytes: hasOwnSizes ? 0 : defaultGrownRegionBytes, ...storeConfig },
-    taskWorkers: 'inline',
+    taskWorkers: 'lazy',
     machines,
     schedulerMarks: path === undefined ? undefined : () => core.marks,
     otherFailure: () => schedulerEngine.findLoss?.() ?? (lacksDescriptors(core.failure) ? core.failure : undefined),
