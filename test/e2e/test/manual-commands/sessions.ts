@@ -110,6 +110,10 @@ const oneNode: Session = {
     ...['get', 'scan', 'export'].map((name) => from('undo.md', `npx flotilla ${name}`, { fill: { '5m': '0s' } })),
     from('undo.md', 'npx flotilla load'),
     from('undo.md', 'npx flotilla scheduler'),
+    from('sizing.md', 'flotilla store set', {
+      fill: { 'set 3': `set $(flotilla status --json | pick 'it.stores[0].id')` },
+    }),
+    from('sizing.md', 'flotilla scheduler set leaderPreference'),
     { own: 'flotilla backup sunday.backup' },
     from('undo.md', 'npx flotilla restore', { fill: { 'orders-before': 'orders-sunday' } }),
     { own: 'flotilla get 1042 --in orders-sunday', prints: /Endurance/ },
