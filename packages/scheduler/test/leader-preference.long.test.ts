@@ -30,11 +30,12 @@ async function openCluster(leaders: number[], zones = 'abc') {
     counts: () => storeIds.map(ledBy),
     prefer: (text: string) => core.control.changeSettings({ leaderPreference: parseSetting('leaderPreference', text) }),
     /** All report every three seconds, each store with its time for a sync. Returns how many leaders have moved. */
-    async pass(seconds: number, syncMs: (at: number, led: number) => number = () => 1): Promise<number> {
+    async pass(seconds: number, syncMs: (at: number, led: number) => number | undefined = () => 1): Promise<number> {
       const before = transfers;
       for (let second = 0; second < seconds; second += 3) {
         for (const [at, storeId] of storeIds.entries()) {
-          const opLatencies = [{ key: 'sync', value: 1000 * syncMs(at, ledBy(storeId)) }];
+          const ms = syncMs(at, ledBy(storeId));
+          const opLatencies = ms === undefined ? [] : [{ key: 'sync', value: 1000 * ms }];
           core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId, opLatencies, capacity: 1e12, available: 9e11 }));
         }
         for (const [at, leader] of leaders.entries()) {
@@ -144,6 +145,13 @@ describe('fastest', () => {
     expect((await pass(150, usual)) + (await pass(15, turned)) + (await pass(60, usual))).toBe(0);
     expect(await pass(120, turned)).toBe(20);
     expect(counts()).toEqual([20, 0, 0]);
+  });
+
+  test('a store that is measured a little later than its equal keeps its leaders', async () => {
+    const { pass, prefer } = await openCluster([1, 2, 3]);
+    await prefer('fastest');
+    const idle = await pass(90, () => undefined);
+    expect(idle + (await pass(6, (at) => (at === 0 ? 4 : undefined))) + (await pass(90, () => 4))).toBe(0);
   });
 
   test('leaders that slow their own store are not chased around', async () => {

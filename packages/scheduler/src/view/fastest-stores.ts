@@ -22,6 +22,7 @@ const longestHoldMs = 86_400_000;
 interface Standing {
   /** The mean time of a synced write in microseconds, smoothed. */
   delayUs: number;
+  readonly firstReportAtMs: number;
   reportedAtMs: number;
   isFastest: boolean | undefined;
   /** The reports in a row that speak for another verdict. */
@@ -48,7 +49,7 @@ export class FastestStores {
     if (syncUs === undefined) return;
     const nowMs = this.#clock.monotonicMs();
     const store = this.#stores.getOrInsertComputed(storeId, () => ({
-      ...{ delayUs: syncUs, reportedAtMs: nowMs, isFastest: undefined },
+      ...{ delayUs: syncUs, firstReportAtMs: nowMs, reportedAtMs: nowMs, isFastest: undefined },
       ...{ contrary: undefined, left: undefined, held: undefined },
     }));
     store.delayUs = (store.delayUs + syncUs) / 2;
@@ -74,7 +75,9 @@ export class FastestStores {
   isFastest(storeId: number): boolean | undefined {
     const store = this.#stores.get(storeId);
     if (store?.isFastest !== undefined) return store.isFastest;
-    return this.#clock.monotonicMs() - this.#startedAtMs < 2 * lastingMs ? undefined : false;
+    return this.#clock.monotonicMs() - (store?.firstReportAtMs ?? this.#startedAtMs) < 2 * lastingMs
+      ? undefined
+      : false;
   }
 }
 
