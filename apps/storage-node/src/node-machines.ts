@@ -1,4 +1,5 @@
-import { pathToFileURL } from 'node:url';
+import { createRequire } from 'node:module';
+import { resolve } from 'node:path';
 import { type AnyMachineDefinition, checkDefinitions } from '@flotilla/coordination/program-machine';
 import { StorageNodeConfigError } from './config.ts';
 
@@ -7,15 +8,16 @@ import { StorageNodeConfigError } from './config.ts';
  *
  * @throws {StorageNodeConfigError} for a module that cannot be loaded, or has no array of definitions.
  */
-export async function machinesOfNode(
+export function machinesOfNode(
   file: string | undefined,
   given: readonly AnyMachineDefinition[] = [],
-): Promise<readonly AnyMachineDefinition[]> {
+): readonly AnyMachineDefinition[] {
   checkDefinitions(given);
   if (file === undefined) return given;
   try {
-    const url = pathToFileURL(file).href;
-    const loaded: { readonly default?: unknown } = await import(/* webpackIgnore: true */ /* @vite-ignore */ url);
+    // The package's bundles are CommonJS, in which an `import()` becomes a `require` that takes no URL.
+    const path = resolve(file);
+    const loaded: { readonly default?: unknown } = createRequire(path)(path);
     checkDefinitions(loaded.default, 'its default export');
     const all = [...given, ...loaded.default];
     checkDefinitions(all);

@@ -196,6 +196,7 @@ const certificates: Session = {
     from('security.md'),
     from('collections.md', 'flotilla role'),
     { own: `flotilla --certs ./for-alice put 1042 '{}' --in orders`, isRepeated: true },
+    from('machines.md', 'flotilla role'),
     from('queues.md', 'flotilla role'),
     {
       ...program(
@@ -341,10 +342,31 @@ const registry: Session = {
   ],
 };
 
+const machines: Session = {
+  name: 'a node with a machine',
+  needs: [],
+  steps: [
+    next('machines.md', 'npx flotilla-node', {
+      fill: { 'node_modules/flotilla': `$(dirname $(node -p "require.resolve('flotilla/package.json')"))` },
+      serves: ready,
+    }),
+    from('machines.md', 'npx flotilla machine', { prints: 'as shown' }),
+  ],
+};
+
 const helm: Session = {
   name: "the Helm chart's certificates",
   needs: [],
   steps: [from('helm.md', 'flotilla --certs')],
 };
 
-export const sessions: readonly Session[] = [oneNode, playground, certificates, etcd, kubernetes, helm, registry];
+export const sessions: readonly Session[] = [
+  oneNode,
+  playground,
+  certificates,
+  etcd,
+  kubernetes,
+  helm,
+  machines,
+  registry,
+];

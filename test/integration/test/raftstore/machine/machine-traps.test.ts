@@ -41,5 +41,5 @@ test('a read or a subscription that throws fails its caller, and stops no store'
   await expect(cluster.run(client.call(key, { isRead: true }))).rejects.toMatchObject(refusal);
   await expect(cluster.run(client.subscribe(key).next())).rejects.toMatchObject({ code: 'invalidArgument' });
   expect(textOf(await cluster.run(client.call(key)))).toBe('1');
-  expect(cluster.nodes.map(({ store }) => store?.health.value.status)).toEqual(['serving', 'serving', 'serving']);
+  expect(cluster.nodes.map(({ fatal }) => fatal)).toEqual([undefined, undefined, undefined]);
 });
