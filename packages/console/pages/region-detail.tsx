@@ -37,7 +37,7 @@ function RegionFacts({ detail }: { readonly detail: RegionDetail }) {
         <dt>Replicas</dt>
         <dd>{replicas.join(', ')}</dd>
         <dt>Size</dt>
-        <dd>{bytes(row.bytes)}</dd>
+        <dd>{row.bytes === 0 ? 'not measured yet' : bytes(row.bytes)}</dd>
         <dt>Traffic</dt>
         <dd>
           records written: {rate(row.writesPerSecond)}, records read: {rate(row.readsPerSecond)}

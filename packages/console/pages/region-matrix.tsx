@@ -178,7 +178,7 @@ function MatrixRow({ row, href, columns, position, isChosen }: MatrixRowProps) {
           );
         })
       )}
-      <td class="number">{bytes(row.bytes)}</td>
+      <td class="number">{row.bytes === 0 ? '–' : bytes(row.bytes)}</td>
       <td class="number">{rate(row.writesPerSecond)}</td>
       <td class="number">{rate(row.readsPerSecond)}</td>
     </tr>

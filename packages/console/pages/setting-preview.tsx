@@ -82,8 +82,8 @@ function Preview({ name, value }: { readonly name: string; readonly value: strin
             ))}
           </ul>
           <p class="soft">
-            This is a preview from {clock(preview.atMs)}, and nothing has been changed. To change it:{' '}
-            <code class="verbatim">{command}</code>
+            This is a preview from {clock(preview.atMs)}, without what would move anyway, and nothing has been changed.
+            To change it: <code class="verbatim">{command}</code>
           </p>
         </>
       )}

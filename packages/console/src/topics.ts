@@ -31,7 +31,7 @@ export interface TopicOptions {
 export function createTopics(access: ClusterAccess, { nowMs, letOthers, playground }: TopicOptions): FindTopic {
   const regions = new RegionWatch(access, nowMs);
   const traffic = new TrafficSeries({ intervalMs: trafficIntervalMs, keptMs: trafficKeptMs });
-  const stores = new StoreWatch(access, nowMs, (samples) => traffic.add(samples));
+  const stores = new StoreWatch(access, nowMs, (samples, before) => traffic.add(samples, before));
   const glance = new GlanceReader({ access, regions, stores, traffic });
   const topics = new Map<string, Topic>([
     ['glance', { intervalMs: () => stores.intervalMs, read: () => glance.glance() }],

@@ -66,6 +66,7 @@ export {
   type RegionOperator,
 } from './operator/region-operator.ts';
 export {
+  isLagging,
   isTermStale,
   type RegionCondition,
   type RegionReport,

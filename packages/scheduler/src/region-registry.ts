@@ -1,7 +1,7 @@
 import { metapb, type schedulerpb } from '@flotilla/protocol';
-import { compareKeys, epochOf, isEpochStale, isSameEpoch } from '@flotilla/region';
+import { compareKeys, epochOf, findPeer, isEpochStale, isSameEpoch } from '@flotilla/region';
 import type { Runtime, Timers } from '@flotilla/runtime';
-import { isTermStale, type RegionReport, reportOf, unreportedRegion } from '@flotilla/scheduler-client';
+import { isLagging, isTermStale, type RegionReport, reportOf, unreportedRegion } from '@flotilla/scheduler-client';
 import { decodeStored, layoutKeys, regionRange } from './data-layout.ts';
 import type { DurableWriter } from './durable-writer.ts';
 import { RegionChanges } from './region-changes.ts';
@@ -97,14 +97,15 @@ export class RegionRegistry {
       this.#doubtsReports && known !== undefined && isSameEpoch(epochOf(known.region), epochOf(report.region));
     const doubt = isAsKnown ? doubtLeader(report, known.region) : this.#doubt(report.region);
     if (doubt !== undefined) return { type: 'refused', reason: 'implausible', message: doubt };
+    const whole = known === undefined ? report : completed(report, known);
     if (isAsKnown) {
       this.#strange.heard(report.region.id);
-      const view = compact(report, known.region);
+      const view = compact(whole, known.region);
       this.changes.note(view, known);
       this.table.update(view);
-      return { type: 'accepted', report, displaced: [] };
+      return { type: 'accepted', report: whole, displaced: [] };
     }
-    return { type: 'accepted', report, displaced: this.#replace(compact(report, this.#detach(report.region))) };
+    return { type: 'accepted', report: whole, displaced: this.#replace(compact(whole, this.#detach(report.region))) };
   }
 
   /**
@@ -121,7 +122,8 @@ export class RegionRegistry {
       const earlier = known.get(part.id);
       if (earlier !== undefined && isSameEpoch(epochOf(earlier.region), epochOf(part))) continue;
       const leader = part.peers.find((peer) => peer.id === earlier?.leader?.id);
-      const kept = { leader, pendingPeers: earlier?.pendingPeers ?? [], term: earlier?.term ?? 0 };
+      const { pendingPeers = [], term = 0, unheardPeerIds } = earlier ?? {};
+      const kept = { leader, pendingPeers, term, ...(unheardPeerIds && { unheardPeerIds }) };
       displaced.push(...this.#replace({ ...unreportedRegion(this.#detach(part)), ...kept }));
     }
     return { taken: current.length, displaced: displaced.filter((id) => !parts.some((part) => part.id === id)) };
@@ -229,6 +231,17 @@ function checkReport(heartbeat: schedulerpb.RegionHeartbeatRequest): RegionRepor
   return reportOf(heartbeat, region, leader);
 }
 
+/** Fills in what a new leader does not know yet from the report before: the region's size, and which of its unheard peers lag. */
+function completed(report: RegionReport, known: RegionView): RegionReport {
+  const keepsSize = report.approximateSize === 0 && epochOf(report.region).version === epochOf(known.region).version;
+  const { approximateSize, approximateKeys } = keepsSize ? known : report;
+  const unheardPeerIds = report.unheardPeerIds?.filter((id) => {
+    const former = findPeer(known.region, id);
+    return former !== undefined && !isLagging(former, known);
+  });
+  return { ...report, approximateSize, approximateKeys, ...(unheardPeerIds && { unheardPeerIds }) };
+}
+
 const none: readonly never[] = [];
 
 /**
@@ -247,6 +260,7 @@ function compact(report: RegionReport, region: metapb.Region): RegionView {
     approximateKeys,
     flow: isIdle ? undefined : flow,
     term,
+    ...(report.unheardPeerIds?.length ? { unheardPeerIds: report.unheardPeerIds } : {}),
     ...(neverMerges === true ? { neverMerges } : {}),
   };
 }

@@ -57,7 +57,7 @@ export class SchedulingControl {
   }
 
   /**
-   * A dry run: returns at most `mostPlans` plans that the changed settings would lead to, and changes nothing.
+   * A dry run: returns at most `mostPlans` plans that the changed settings would lead to and the present ones would not. It changes nothing.
    *
    * @throws {SchedulerError} as `changeSettings` does.
    */

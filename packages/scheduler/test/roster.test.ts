@@ -32,9 +32,9 @@ async function clusterOf(ids: readonly number[], storeOf = member) {
       await core.putStore(started);
       core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: started.id }));
     },
-    report(peers: readonly metapb.Peer[], pendingPeers: readonly metapb.Peer[] = []) {
+    report(peers: readonly metapb.Peer[], pendingPeers: readonly metapb.Peer[] = [], unheardPeerIds: number[] = []) {
       confVer += 10;
-      core.regionHeartbeat({ ...report(region({ peers, confVer })), pendingPeers });
+      core.regionHeartbeat({ ...report(region({ peers, confVer })), pendingPeers, unheardPeerIds });
       core.cancelOperators(100);
     },
     steps: () => checkRegion(core.getRegionById(100)!, core.placement.view())?.steps,
@@ -128,6 +128,32 @@ test('a learner gets the data, and a vote only once it has caught up and is prom
   await expect(cluster.core.retireStore(1)).rejects.toMatchObject({ code: 'impossible' });
   expect([await promote(), cluster.replicas()]).toEqual([NoRosterRefusal, 2]);
   expect(cluster.steps()).toMatchObject([{ type: 'promoteLearner', peer: { storeId: 2 } }]);
+});
+
+test('a learner that a new leader has not heard from is judged as before, and votes only once it has answered', async () => {
+  const cluster = await clusterOf([1]);
+  const promote = async () => (await cluster.core.roster({ change: PromoteInRoster, memberId: 2 })).refusal;
+  const reportUnheard = () => cluster.report([voter(1), learner(2)], [learner(2)], [learner(2).id]);
+  await cluster.add(2, { isLearner: true });
+  await cluster.start(member(2));
+  for (const _ of ['newly added', 'lagging before']) {
+    reportUnheard();
+    expect(await promote()).toBe(LearnerNotReady);
+  }
+  cluster.report([voter(1), learner(2)]);
+  reportUnheard();
+  expect([await promote(), cluster.steps()]).toEqual([NoRosterRefusal, undefined]);
+  cluster.report([voter(1), learner(2)]);
+  expect(cluster.steps()).toMatchObject([{ type: 'promoteLearner' }]);
+});
+
+test('a new leader of the scheduler, which has no reports yet, takes a learner to have its data', async () => {
+  const cluster = await clusterOf([1]);
+  await cluster.add(2, { isLearner: true });
+  await cluster.start(member(2));
+  cluster.report([voter(1), learner(2)]);
+  const core = await cluster.restart();
+  expect((await core.roster({ change: PromoteInRoster, memberId: 2 })).refusal).toBe(NoRosterRefusal);
 });
 
 test('a member that was added as a learner cannot take a region from its sole voter', async () => {

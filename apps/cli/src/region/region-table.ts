@@ -1,4 +1,5 @@
 import { type flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
+import { isLagging } from '@flotilla/scheduler-client';
 import { keyRangeText, withUserKeys } from '../key-range-text.ts';
 import { counted, grouped } from '../load/progress.ts';
 import { sizeText } from '../size-text.ts';
@@ -72,7 +73,7 @@ export function regionJson(info: flotillapb.RegionInfo): unknown {
       id: peer.id,
       storeId: peer.storeId,
       role: roleText(peer.role),
-      isPending: isPending(info, peer),
+      isPending: info.pendingPeers.some(({ id }) => id === peer.id),
       downSeconds: downSeconds(info, peer) ?? null,
     })),
     approximateSize: info.approximateSize,
@@ -108,18 +109,15 @@ function regionRow(info: flotillapb.RegionInfo): Cell[] {
 /** A store's number with a mark for whatever is unusual about the replica there. */
 function replicaText(info: flotillapb.RegionInfo, peer: metapb.Peer): string {
   const role = peer.role === metapb.PeerRole.Voter ? '' : `(${roleText(peer.role)})`;
-  const state = downSeconds(info, peer) !== undefined ? '!' : isPending(info, peer) ? '…' : '';
+  const state = downSeconds(info, peer) !== undefined ? '!' : isLagging(peer, info) ? '…' : '';
   return `${peer.storeId}${role}${state}`;
 }
 
 function peerState(info: flotillapb.RegionInfo, peer: metapb.Peer): string {
   const down = downSeconds(info, peer);
   if (down !== undefined) return `not heard of for ${grouped(down)} s`;
-  return isPending(info, peer) ? 'catching up' : 'up to date';
-}
-
-function isPending({ pendingPeers }: flotillapb.RegionInfo, { id }: metapb.Peer): boolean {
-  return pendingPeers.some((peer) => peer.id === id);
+  if (isLagging(peer, info)) return 'catching up';
+  return info.unheardPeerIds.includes(peer.id) ? 'not heard from yet' : 'up to date';
 }
 
 function downSeconds({ downPeers }: flotillapb.RegionInfo, { id }: metapb.Peer): number | undefined {

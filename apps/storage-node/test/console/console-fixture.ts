@@ -33,7 +33,7 @@ export interface SampleCluster {
   readonly scheduler: string;
   /** The consoles: node 1 has the first. */
   readonly urls: readonly [string, ...string[]];
-  /** The scheduler, and then the nodes by their numbers. */
+  /** The scheduler, if it has a process of its own, and then the nodes by their numbers. */
   readonly children: readonly ChildProcess[];
   /** Starts a node again that was killed. */
   startNode(number: number): void;
@@ -90,6 +90,8 @@ export function useBrowser(): BrowserFixture {
 export interface SampleOptions {
   readonly stores?: number;
   readonly regionBytes?: number;
+  /** Lets the nodes run the scheduler. The tests may then begin before the replicas are in place. */
+  readonly isSchedulerInside?: boolean;
   /** Further options for the command line of a node. */
   readonly optionsOfNode?: (number: number) => Readonly<Record<string, string | number>>;
 }

@@ -17,11 +17,17 @@ const schedulerBin = binOf('scheduler/bin/flotilla-scheduler.js');
 const nodeBin = binOf('storage-node/bin/flotilla-node.js');
 
 /** Starts the cluster; resolves when every node is ready and every region has its replicas. */
-export async function startSampleCluster({ stores = 3, regionBytes = 64 * 1024, optionsOfNode = () => ({}) } = {}) {
+export async function startSampleCluster({
+  stores = 3,
+  regionBytes = 64 * 1024,
+  isSchedulerInside = false,
+  optionsOfNode = () => ({}),
+} = {}) {
   const directory = await mkdtemp(join(tmpdir(), 'flotilla-console-'));
   const ports = await findFreePorts(2 + 2 * stores);
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
-  const [scheduler, schedulerHttp] = addresses;
+  const [scheduler, schedulerHttp] = isSchedulerInside ? addresses.slice(2) : addresses;
+  const founders = [2, 4, 6].map((at) => addresses[at]).join();
   const run = (bin, options) => {
     const args = Object.entries({ 'log-level': 'error', 'log-format': 'json', ...options }).flatMap(([name, value]) => {
       return [`--${name}`, String(value)];
@@ -29,14 +35,16 @@ export async function startSampleCluster({ stores = 3, regionBytes = 64 * 1024, 
     return spawn(process.execPath, [bin, ...args], { stdio: ['ignore', 'ignore', 'inherit'] });
   };
   const children = [
-    run(schedulerBin, { 'data-dir': join(directory, 'scheduler'), listen: scheduler, http: schedulerHttp }),
+    isSchedulerInside
+      ? undefined
+      : run(schedulerBin, { 'data-dir': join(directory, 'scheduler'), listen: scheduler, http: schedulerHttp }),
   ];
   const startNode = (number) => {
     children[number] = run(nodeBin, {
       'data-dir': join(directory, `node-${number}`),
       listen: addresses[2 * number],
       http: addresses[2 * number + 1],
-      scheduler,
+      ...(isSchedulerInside ? { join: founders } : { scheduler }),
       'region-max-bytes': regionBytes,
       'region-split-bytes': Math.ceil(regionBytes * 0.6),
       'split-check-interval-ms': 500,
@@ -49,13 +57,15 @@ export async function startSampleCluster({ stores = 3, regionBytes = 64 * 1024, 
   for (const number of numbers) startNode(number);
   const urls = numbers.map((number) => `http://${addresses[2 * number + 1]}`);
   const stop = async () => {
-    await Promise.all(children.map(endOf));
+    await Promise.all(children.filter(Boolean).map(endOf));
     await rm(directory, { recursive: true, force: true });
   };
   try {
     for (const url of urls) await until(async () => (await fetch(`${url}/readyz`)).ok);
     await until(async () =>
-      (await (await fetch(`${urls[0]}/api/glance`)).json()).stores.every(({ regions }) => regions >= 2),
+      (await (await fetch(`${urls[0]}/api/glance`)).json()).stores.every(
+        ({ regions }) => isSchedulerInside || regions >= 2,
+      ),
     );
   } catch (error) {
     await stop();

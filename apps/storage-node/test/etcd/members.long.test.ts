@@ -1,7 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { flotillapb, metapb, raft_cmdpb, schedulerpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
@@ -39,14 +38,21 @@ function votersAt(...nodes: readonly StorageNode[]): Set<string> {
   return new Set([...latest.values()].map((peers) => String(storeIdsOf(peers).sort((a, b) => a - b))));
 }
 
-/** Repeats what a region's new leader reports of a store that has not answered yet: that its replica lags. */
-function reportAsLagging(storeId: number, ...nodes: readonly StorageNode[]): Disposable {
+/** Repeats what a region's new leader reports of a store that has not answered yet. */
+function reportAsUnheard(storeId: number, ...nodes: readonly StorageNode[]): Disposable {
   return setInterval(() => {
     for (const { clientParts, clusterId, store } of nodes) {
       for (const { peer, region, role, term } of store.status()) {
         if (region === undefined || role !== flotillapb.RaftRole.Leader) continue;
         const pendingPeers = region.peers.filter((each) => each.storeId === storeId);
-        const report = { header: { clusterId }, region, leader: peer, term, pendingPeers };
+        const report = {
+          header: { clusterId },
+          region,
+          leader: peer,
+          term,
+          pendingPeers,
+          unheardPeerIds: pendingPeers.map(({ id }) => id),
+        };
         clientParts.schedulerClient.regionHeartbeat(schedulerpb.RegionHeartbeatRequest.create(report));
       }
     }
@@ -89,14 +95,17 @@ test("etcd's runbooks replace a dead member by way of a learner, and remove the 
   await eventually(() => expect(votersAt(c)).toEqual(votersAt(a, b)));
 
   // A change of leader makes the learner neither unhealthy nor unfit for a promotion.
-  using reports = reportAsLagging(c.storeId, a, b);
   await until(async () => {
     const roster = await a.clientParts.schedulerClient.roster?.({});
-    return roster?.members.some(({ hasData, isLearner }) => isLearner && !hasData);
+    return roster?.members.some(({ hasData, isLearner }) => isLearner && hasData);
   });
-  expect(await (await page(c, '/health')).json()).toMatchObject({ health: 'true' });
+  using reports = reportAsUnheard(c.storeId, a, b);
+  expect(await (await page(c, '/health')).json()).toEqual({ health: 'true', reason: '' });
   const promotion = call(a, 'cluster/member/promote', { ID });
-  await sleep(100);
+  await until(async () => {
+    const roster = await a.clientParts.schedulerClient.roster?.({});
+    return roster?.members.every(({ isLearner }) => !isLearner);
+  });
   reports[Symbol.dispose]();
   const promoted = await promotion;
   expect(promoted.message).toBeUndefined();

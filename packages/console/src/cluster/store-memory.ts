@@ -18,6 +18,9 @@ export interface RememberedStore {
   readonly overload?: flotillapb.Overload | undefined;
 }
 
+/** Gets each sample of each store once, together with the store's sample `before` the new ones. */
+export type TrafficListener = (samples: readonly flotillapb.TrafficSample[], before?: flotillapb.TrafficSample) => void;
+
 const nothing: RememberedStore = { isSilent: false, latest: undefined, inconsistencies: 0 };
 /** A store that is well answers within this time. */
 const answerTimeoutMs = 1_500;
@@ -25,13 +28,12 @@ const answerTimeoutMs = 1_500;
 /** Fetches new samples from the histories of all stores, and from the copies of those that are lost. */
 export class StoreMemory {
   readonly #access: ClusterAccess;
-  readonly #onTraffic: (samples: readonly flotillapb.TrafficSample[]) => void;
+  readonly #onTraffic: TrafficListener;
   readonly #stores = new Map<number, RememberedStore>();
   /** Removed stores whose copies were read: those have no new samples. */
   readonly #removed = new Set<number>();
 
-  /** @param onTraffic Called once with each sample of each store. */
-  constructor(access: ClusterAccess, onTraffic: (samples: readonly flotillapb.TrafficSample[]) => void) {
+  constructor(access: ClusterAccess, onTraffic: TrafficListener) {
     this.#access = access;
     this.#onTraffic = onTraffic;
   }
@@ -66,7 +68,7 @@ export class StoreMemory {
   async #askCopies(copyOf: number, living: readonly number[]): Promise<void> {
     const { traffic } = await askCopies(this.#access, { ...this.#requestOf(copyOf), copyOf }, living, this.#call);
     const known = this.of(copyOf);
-    this.#onTraffic(traffic);
+    this.#onTraffic(traffic, known.latest);
     this.#stores.set(copyOf, { ...known, latest: traffic.at(-1) ?? known.latest });
   }
 
@@ -76,7 +78,7 @@ export class StoreMemory {
     if (outcome.type === 'answered') {
       const { cpuShortage, damage, diskTrouble, links, lockWait, overload, traffic, inconsistencies } =
         outcome.response;
-      this.#onTraffic(traffic);
+      this.#onTraffic(traffic, known.latest);
       this.#stores.set(storeId, {
         isSilent: false,
         latest: traffic.at(-1) ?? known.latest,

@@ -2,7 +2,7 @@
 // would not do. It comes twenty seconds late, and a new leader of the scheduler knows nothing of a store that died with the former one.
 import { type flotillapb, metapb } from '@flotilla/protocol';
 import type { ClusterAccess } from './cluster-access.ts';
-import { type RememberedStore, StoreMemory } from './store-memory.ts';
+import { type RememberedStore, StoreMemory, type TrafficListener } from './store-memory.ts';
 
 /** A store that has not been removed. */
 export interface WatchedStore {
@@ -36,12 +36,7 @@ export class StoreWatch {
   #snapshot: StoreSnapshot | undefined;
   #asking: Promise<StoreSnapshot> | undefined;
 
-  /** @param onTraffic Called once with each sample of each store. */
-  constructor(
-    access: ClusterAccess,
-    nowMs: () => number,
-    onTraffic: (samples: readonly flotillapb.TrafficSample[]) => void,
-  ) {
+  constructor(access: ClusterAccess, nowMs: () => number, onTraffic: TrafficListener) {
     this.#access = access;
     this.#nowMs = nowMs;
     this.#memory = new StoreMemory(access, onTraffic);

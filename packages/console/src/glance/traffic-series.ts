@@ -26,23 +26,35 @@ export class TrafficSeries {
   readonly #slots = new Map<number, Slot>();
   /** The cached stats of slots that have not changed. */
   readonly #stats = new Map<number, Stats>();
+  /** The slots to which a store that had requests has no sample to add. */
+  readonly #gaps = new Set<number>();
 
   constructor({ intervalMs, keptMs }: { readonly intervalMs: number; readonly keptMs: number }) {
     this.#intervalMs = intervalMs;
     this.#keptMs = keptMs;
   }
 
-  /** Adds the samples of a store; each sample must be added only once. */
-  add(samples: readonly flotillapb.TrafficSample[]): void {
-    for (const sample of samples) {
-      const point = Math.floor(sample.atMs / this.#intervalMs);
-      const slot = this.#slots.getOrInsertComputed(point, () => ({
-        writes: 0,
-        reads: 0,
-        writeDelays: [],
-        readDelays: [],
-      }));
-      this.#stats.delete(point);
+  /** Adds the samples of a store that follow its sample `before`; each sample must be added only once. */
+  add(samples: readonly flotillapb.TrafficSample[], before?: flotillapb.TrafficSample): void {
+    for (const [at, sample] of samples.entries()) {
+      const previous = samples[at - 1] ?? before;
+      const fromMs = sample.atMs - sample.intervalMs;
+      // A store that has stopped has taken the count of its last seconds along.
+      if (previous !== undefined && previous.atMs < fromMs && hasRequests(previous)) {
+        this.#gaps.add(this.#pointOf(previous.atMs) + 1);
+      }
+      this.#addSample(sample, fromMs);
+    }
+  }
+
+  /** A sample stands for each slot since the one before. That of a store which has stalled does not tell when its requests were served. */
+  #addSample(sample: flotillapb.TrafficSample, fromMs: number): void {
+    const last = this.#pointOf(sample.atMs);
+    const first = Math.min(last, this.#pointOf(Math.max(fromMs, sample.atMs - this.#keptMs)) + 1);
+    const hasStalled = sample.intervalMs > 1.5 * this.#intervalMs && hasRequests(sample);
+    for (let point = first; point <= last; point++) {
+      if (hasStalled) this.#gaps.add(point);
+      const slot = this.#slotToChange(point);
       slot.writes += perSecond(sample.writes, sample);
       slot.reads += perSecond(sample.reads, sample);
       addDelays(slot.writeDelays, sample.writeDelays);
@@ -59,11 +71,14 @@ export class TrafficSeries {
       this.#slots.delete(point);
       this.#stats.delete(point);
     }
+    for (const point of this.#gaps) if (point < oldest) this.#gaps.delete(point);
     const first = Math.min(end, ...this.#slots.keys());
     const points = Array.from({ length: end - first }, (_, index) => first + index);
-    const pointOf = (atMs: number): number => Math.floor(atMs / this.#intervalMs);
     const isUnknown = (point: number): boolean => {
-      return unknown.some((time) => point > pointOf(time.fromMs) && point <= pointOf(time.toMs));
+      return (
+        this.#gaps.has(point) ||
+        unknown.some((time) => point > this.#pointOf(time.fromMs) && point <= this.#pointOf(time.toMs))
+      );
     };
     const rows = points.map((point) => (isUnknown(point) ? undefined : this.#statsOf(point)));
     const column = (place: number): (number | null)[] => rows.map((row) => row?.[place] ?? null);
@@ -79,6 +94,15 @@ export class TrafficSeries {
     };
   }
 
+  #pointOf(atMs: number): number {
+    return Math.floor(atMs / this.#intervalMs);
+  }
+
+  #slotToChange(point: number): Slot {
+    this.#stats.delete(point);
+    return this.#slots.getOrInsertComputed(point, () => ({ writes: 0, reads: 0, writeDelays: [], readDelays: [] }));
+  }
+
   #statsOf(point: number): Stats | undefined {
     const slot = this.#slots.get(point);
     const known = this.#stats.get(point);
@@ -89,6 +113,10 @@ export class TrafficSeries {
     this.#stats.set(point, stats);
     return stats;
   }
+}
+
+function hasRequests({ reads, writes }: flotillapb.TrafficSample): boolean {
+  return reads + writes > 0;
 }
 
 /** Converts a count of a sample into a rate per second. */

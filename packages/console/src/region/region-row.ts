@@ -1,4 +1,5 @@
 import { type flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
+import { isLagging } from '@flotilla/scheduler-client';
 import type { RegionRow, ReplicaState } from '../api/regions.ts';
 import { labelOfRange } from '../cluster/key-label.ts';
 import { readableSentence } from '../decision/readable-sentence.ts';
@@ -34,9 +35,10 @@ function replicasOf(info: flotillapb.RegionInfo): RegionRow['replicas'] {
   return JSON.parse(`{${fields.join()}}`);
 }
 
-function stateOf({ leader, downPeers, pendingPeers }: flotillapb.RegionInfo, { id, role }: metapb.Peer): ReplicaState {
+function stateOf(info: flotillapb.RegionInfo, member: metapb.Peer): ReplicaState {
+  const [{ downPeers, leader }, { id, role }] = [info, member];
   if (downPeers.some(({ peer }) => peer?.id === id)) return 'missing';
   if (leader?.id === id) return 'leader';
-  if (pendingPeers.some((peer) => peer.id === id)) return 'lagging';
+  if (isLagging(member, info)) return 'lagging';
   return role === metapb.PeerRole.Learner ? 'learner' : 'voter';
 }

@@ -101,10 +101,8 @@ class MemberChanges {
     // A voter is listed as a learner while it gets the data, and needs no promotion.
     const isJoining = before.isEtcdCluster && store !== undefined && !votes;
     if (!isLearner && !isJoining) throw etcdError('memberNotLearner');
-    // The scheduler judges a learner that has started.
-    if (store === undefined || (!isLearner && !hasData)) throw etcdError('learnerNotReady');
+    if (!hasData) throw etcdError('learnerNotReady');
     const request = { change: PromoteInRoster, memberId: id, silentIds: await this.#findSilent(before, call) };
-    if (!request.silentIds.includes(id)) await this.#offerPromotion(request, call);
     return this.#changeUntil(request, call, (after) => requireMember(after, ID).votes && !after.schedulerLacksVoters);
   }
 
@@ -136,13 +134,6 @@ class MemberChanges {
     // Clients know etcd's errors by their exact text, which leaves no room for the reason.
     this.#options.runtime.logger.warn('a change of the members was refused', { reason: after.reason });
     throw etcdError(error);
-  }
-
-  /** Repeats a refused promotion for a moment. A new leader, of a region or of the scheduler, takes the learner to lag until it hears otherwise. */
-  async #offerPromotion(request: RosterFields, { signal }: Call): Promise<void> {
-    const { roster, runtime } = this.#options;
-    const isTaken = async () => (await roster.change(request, signal)).refusal !== RosterRefusal.LearnerNotReady;
-    await poll(runtime, { policy: retryPolicies.change, signal, timeoutMs: answerTimeoutMs }, isTaken);
   }
 
   /** Repeats a change until its effect shows. A repeated removal lets an emptied store go at once. */

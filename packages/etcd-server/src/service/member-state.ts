@@ -32,8 +32,6 @@ export class MemberStateReader {
   readonly #options: MemberStateOptions;
   /** Whether the member has been a voter. Later changes of other members do not make it unhealthy. */
   #hasJoined = false;
-  /** Whether the member has had all the data. A new leader takes it to lag until it has answered, which does not make it unhealthy. */
-  #hasHadData = false;
   #isServing = false;
 
   constructor(options: MemberStateOptions) {
@@ -88,8 +86,7 @@ export class MemberStateReader {
       if (last === undefined) return 'joining';
     }
     const own = last.members.find(({ id }) => id === storeId);
-    this.#hasHadData ||= own?.hasData === true;
-    if (own?.isLearner) return this.#hasHadData && replica.refresh() !== undefined ? 'learner' : 'joining';
+    if (own?.isLearner) return own.hasData && replica.refresh() !== undefined ? 'learner' : 'joining';
     if (!last.isEtcdCluster) return 'voter';
     if (!own?.votes || last.schedulerLacksVoters || !this.#votes()) return 'joining';
     this.#hasJoined = true;

@@ -20,7 +20,7 @@ export function handleApplied(peer: AppliedReplica, result: Applied): void {
   peer.appliedTerm = result.term;
   peer.storage.applied(result.index);
   peer.sizeEstimate.noteWritten(result.writtenBytes);
-  peer.flow.noteWritten(result.writtenBytes, result.writtenKeys);
+  peer.flow.noteWritten(result.writtenBytes, result.writtenKeys, peer.isLeader && result.term === peer.term);
   compactSoonIfTooLong(peer);
   for (const change of result.changes) {
     followChange(peer, change);

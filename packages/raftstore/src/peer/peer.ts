@@ -466,6 +466,7 @@ export class Peer implements AppliedReplica {
     if (!isLeader && !this.reads.isEmpty) failReads(this);
     this.#roles.report();
     if (change !== 'elected') return;
+    this.flow.restart(this.context.runtime.clock.monotonicMs());
     this.timetable.heartbeatSoon();
     splitAtBoundaries(this);
   }

@@ -8,7 +8,7 @@ import { stallReason } from './log-proposal.ts';
 import { sendNote } from './machine-fitness.ts';
 import { watchLeader } from './membership-ask.ts';
 import { retryReads } from './read-admission.ts';
-import { pendingPeersOf, regionHeartbeatOf } from './region-report.ts';
+import { pendingPeersOf, regionHeartbeatOf, unheardPeerIdsOf } from './region-report.ts';
 import type { Replica } from './replica.ts';
 import { stepAside } from './step-aside.ts';
 
@@ -37,17 +37,20 @@ export function doPeriodicDuties(peer: Replica): void {
   const isTurn = timetable.heartbeat.pass();
   if (isTurn) timetable.heartbeat.restart();
   const hasCaughtUp = timetable.hasReportedPending && peer.isLeader && pendingPeersOf(peer).length === 0;
-  if (timetable.isHeartbeatWanted || isTurn || hasCaughtUp) heartbeat(peer);
+  const hasHeard = timetable.hasReportedUnheard && unheardPeerIdsOf(peer).length === 0;
+  if (timetable.isHeartbeatWanted || isTurn || hasCaughtUp || hasHeard) heartbeat(peer);
 }
 
 /** Tells the scheduler of the region, if this peer leads it. */
 export function heartbeat(peer: Replica): void {
   peer.timetable.isHeartbeatWanted = false;
   peer.timetable.hasReportedPending = false;
+  peer.timetable.hasReportedUnheard = false;
   if (!peer.isLeader || !peer.isInitialized) return;
   const request = regionHeartbeatOf(peer);
   peer.timetable.refusedOrder = undefined;
   peer.timetable.hasReportedPending = request.pendingPeers.length > 0;
+  peer.timetable.hasReportedUnheard = request.unheardPeerIds.length > 0;
   peer.context.scheduler.send({ type: 'regionHeartbeat', request });
   leaveJointSoon(peer);
 }

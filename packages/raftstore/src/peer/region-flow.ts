@@ -1,7 +1,11 @@
 import { schedulerpb } from '@flotilla/protocol';
 import { ReplicaCost } from '../load/replica-cost.ts';
 
-/** Counts what a region's peer has written and read since its last report, so that the scheduler can tell busy regions from idle ones. */
+/**
+ * Counts what a region's leader has written and read since its last report, so that the scheduler can tell busy regions from idle ones.
+ *
+ * Invariant: a report holds nothing from before its leader's election. That was reported by the leader of that time.
+ */
 export class RegionFlow {
   /** Reported with the store's heartbeats, which followers have too. */
   readonly cost: ReplicaCost;
@@ -17,10 +21,12 @@ export class RegionFlow {
     this.#sinceMs = nowMs;
   }
 
-  noteWritten(bytes: number, keys: number): void {
+  /** Entries of earlier terms, which a new leader applies after a backlog or a restart, cost the store time but are no traffic. */
+  noteWritten(bytes: number, keys: number, isOfOwnTerm: boolean): void {
+    this.cost.noteApplied(bytes, keys);
+    if (!isOfOwnTerm) return;
     this.#bytesWritten += bytes;
     this.#keysWritten += keys;
-    this.cost.noteApplied(bytes, keys);
   }
 
   noteRead(bytes: number, keys: number): void {
@@ -38,11 +44,16 @@ export class RegionFlow {
       keysRead: this.#keysRead,
       intervalMs: Math.round(nowMs - this.#sinceMs),
     });
+    this.restart(nowMs);
+    return flow;
+  }
+
+  /** Drops the counts, and begins anew. */
+  restart(nowMs: number): void {
     this.#bytesWritten = 0;
     this.#keysWritten = 0;
     this.#bytesRead = 0;
     this.#keysRead = 0;
     this.#sinceMs = nowMs;
-    return flow;
   }
 }

@@ -10,6 +10,7 @@ export function regionHeartbeatOf(peer: Replica): schedulerpb.RegionHeartbeatReq
     region: peer.region,
     leader: peer.meta,
     pendingPeers: pendingPeersOf(peer),
+    unheardPeerIds: unheardPeerIdsOf(peer),
     downPeers: downPeersOf(peer),
     // The scheduler takes 0 for an unknown size and would never merge an empty region.
     approximateSize: size === undefined ? 0 : Math.max(1, size.bytes),
@@ -21,11 +22,31 @@ export function regionHeartbeatOf(peer: Replica): schedulerpb.RegionHeartbeatReq
   });
 }
 
-/** Members that the leader's log no longer reaches: they need a snapshot before they count for anything. */
+/** Members that the leader's log is not known to reach. They count for nothing until they have answered, or have got a snapshot. */
 export function pendingPeersOf(peer: Replica): metapb.Peer[] {
   const matches = new Map(peer.node.status().progress.map(({ id, match }) => [id, match]));
   const { index } = peer.storage.truncated;
   return peer.region.peers.filter(({ id }) => id !== peer.meta.id && (matches.get(id) ?? 0) < index);
+}
+
+/** The pending members that the leader is still asking where their logs end. One that is silent for an election timeout counts as lagging. */
+export function unheardPeerIdsOf(peer: Replica): number[] {
+  if (peer.idleness.isAsleep) return [];
+  const { index } = peer.storage.truncated;
+  const { electionTicks } = peer.context.config;
+  return peer.node
+    .status()
+    .progress.filter(({ id, inactiveTicks, match, next, state }) => {
+      return (
+        id !== peer.meta.id &&
+        state === 'probe' &&
+        match === 0 &&
+        index > 0 &&
+        next > index &&
+        inactiveTicks < electionTicks
+      );
+    })
+    .map(({ id }) => id);
 }
 
 /** Members that the leader has not heard of for long, and for how long, by its ticks. */

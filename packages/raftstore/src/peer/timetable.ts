@@ -21,6 +21,8 @@ export class Timetable {
   isHeartbeatWanted = false;
   /** Whether the last heartbeat named members that are behind: the scheduler waits to hear that they are not. */
   hasReportedPending = false;
+  /** Whether the last heartbeat named members that had not answered yet: the scheduler waits to hear whether they lag. */
+  hasReportedUnheard = false;
   /** The refusal that the next heartbeat reports. */
   refusedOrder: schedulerpb.RefusedOrder | undefined;
   /** The voter that leadership was offered to last. */

@@ -1,4 +1,5 @@
 import { type flotillapb, metapb } from '@flotilla/protocol';
+import { isLagging } from '../operator/region-report.ts';
 
 /** Regions with something unusual about them. */
 export interface RegionTally {
@@ -16,13 +17,14 @@ export interface RegionTally {
 
 /** Counts regions by what is unusual about them; `lostStores` are those that do not answer. */
 export function tallyRegions(
-  regions: readonly Partial<Pick<flotillapb.RegionInfo, 'pendingPeers' | 'region'>>[],
+  regions: readonly Partial<Pick<flotillapb.RegionInfo, 'pendingPeers' | 'region' | 'unheardPeerIds'>>[],
   lostStores: ReadonlySet<number>,
   wantedReplicas: number,
 ): RegionTally {
   const tally = { withoutMajority: 0, weakened: 0, short: 0, laggingReplicas: 0 };
   let shortest: RegionTally['shortest'];
-  for (const { region, pendingPeers = [] } of regions) {
+  for (const info of regions) {
+    const { region, pendingPeers = [] } = info;
     const voters = (region?.peers ?? []).filter(({ role }) => role !== metapb.PeerRole.Learner);
     const lost = voters.filter(({ storeId }) => lostStores.has(storeId)).length;
     if (lost > 0 && 2 * lost >= voters.length) tally.withoutMajority += 1;
@@ -30,7 +32,9 @@ export function tallyRegions(
     if (voters.length < wantedReplicas) tally.short += 1;
     if (voters.length < (shortest?.voters ?? wantedReplicas))
       shortest = { regionId: region?.id ?? 0, voters: voters.length };
-    tally.laggingReplicas += pendingPeers.filter(({ storeId }) => !lostStores.has(storeId)).length;
+    tally.laggingReplicas += pendingPeers.filter(
+      (peer) => !lostStores.has(peer.storeId) && isLagging(peer, info),
+    ).length;
   }
   return { ...tally, shortest };
 }

@@ -3,8 +3,10 @@ import type { metapb, schedulerpb } from '@flotilla/protocol';
 /** The reported state of a region, apart from its leader. */
 export interface RegionCondition {
   readonly region: metapb.Region;
-  /** Peers that have not caught up with the log since they were added. */
+  /** Peers that the leader's log is not known to reach. Nothing may rely on them. */
   readonly pendingPeers: readonly metapb.Peer[];
+  /** Those of the pending peers that the leader has not heard from yet. The others lag. */
+  readonly unheardPeerIds?: readonly number[];
   /** Peers that the leader has not heard of for a while. */
   readonly downPeers: readonly schedulerpb.DownPeer[];
   /** Bytes of keys and values, roughly; 0 while unknown. */
@@ -38,7 +40,16 @@ export function reportOf(
 ): RegionReport {
   const { pendingPeers, downPeers, approximateSize, approximateKeys, flow, term, neverMerges } = heartbeat;
   const stats = { approximateSize, approximateKeys, flow, term };
-  return { region, leader, pendingPeers, downPeers, ...stats, ...(neverMerges ? { neverMerges } : {}) };
+  const unheard = heartbeat.unheardPeerIds.length > 0 && { unheardPeerIds: heartbeat.unheardPeerIds };
+  return { region, leader, pendingPeers, downPeers, ...stats, ...unheard, ...(neverMerges ? { neverMerges } : {}) };
+}
+
+/** Whether a peer is known to be behind, and has not merely yet to answer a new leader. */
+export function isLagging(
+  { id }: metapb.Peer,
+  { pendingPeers = [], unheardPeerIds = [] }: Partial<Pick<RegionCondition, 'pendingPeers' | 'unheardPeerIds'>>,
+): boolean {
+  return pendingPeers.some((peer) => peer.id === id) && !unheardPeerIds.includes(id);
 }
 
 /** Whether a report has an older term than the known one, and so comes from a deposed leader. */

@@ -189,10 +189,10 @@ export class Coordinator {
   }
 
   /** The plans that other settings would lead to, at most `mostPlans` of them. */
-  planAhead(view: ClusterView, mostPlans: number): Outlook {
+  planAhead(changed: ClusterView, mostPlans: number): Outlook {
     const running = [...this.#schedulers].filter(([name]) => !this.#paused.has(name));
     return planAhead(
-      view,
+      { changed, present: this.#options.view() },
       running.map(([, { scheduler }]) => scheduler),
       mostPlans,
     );

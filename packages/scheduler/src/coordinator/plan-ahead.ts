@@ -1,3 +1,4 @@
+import { createSeededRandom } from '@flotilla/runtime';
 import type { OperatorStep } from '@flotilla/scheduler-client';
 import type { Scheduler } from '../balance/scheduler.ts';
 import { unread } from '../checker/notes.ts';
@@ -60,24 +61,50 @@ class ImaginedOperators implements OperatorsUnderWay {
   }
 }
 
-/** Simulates the checkers and schedulers, one operator after the other, on a cluster in which nothing else changes. */
-export function planAhead(view: ClusterView, schedulers: readonly Scheduler[], mostPlans: number): Outlook {
-  const operators = new ImaginedOperators(view.operators);
-  const imagined: ClusterView = { ...view, operators };
+/** A dry run leaves out at most so many plans that would be made anyway, and looks no further. */
+const mostPlansAnyway = 1_000;
+
+/** The plans that are made for the cluster `changed`, and not for the `present` one. */
+export function planAhead(
+  { changed, present }: { readonly changed: ClusterView; readonly present: ClusterView },
+  schedulers: readonly Scheduler[],
+  mostPlans: number,
+): Outlook {
+  const usual = simulate(present, schedulers).take(mostPlansAnyway).toArray();
+  const anyway = Map.groupBy(usual, (plan) => effectOf(plan, present));
+  const isCutShort = usual.length === mostPlansAnyway;
   const plans: OperatorPlan[] = [];
-  const take = (plan: OperatorPlan): boolean => {
-    plans.push(plan);
-    operators.imagine(plan, view);
-    return plans.length >= mostPlans;
-  };
+  let seen = 0;
+  for (const plan of simulate(changed, schedulers)) {
+    if (anyway.get(effectOf(plan, changed))?.pop() === undefined) plans.push(plan);
+    seen += 1;
+    if (plans.length >= mostPlans || (isCutShort && seen === mostPlansAnyway)) return { plans, hasMore: true };
+  }
+  return { plans, hasMore: false };
+}
+
+/** What a plan does, as a text. Balance draws its regions at random, so there only the stores count. */
+function effectOf({ kinds, regionId, source, steps }: OperatorPlan, { regions }: ClusterView): string {
+  const isTransfer = steps.every(({ type }) => type === 'transferLeader');
+  const giver = isTransfer ? regions.getById(regionId)?.leader?.storeId : undefined;
+  const effects = steps.map((step) => [step.type, 'peer' in step ? step.peer.storeId : undefined]);
+  return JSON.stringify([source, kinds.includes('balance') ? giver : regionId, effects]);
+}
+
+/** Runs the checkers and schedulers, one operator after the other, on a cluster in which nothing else changes. Each run draws the same lots. */
+function* simulate(view: ClusterView, schedulers: readonly Scheduler[]): Generator<OperatorPlan> {
+  const operators = new ImaginedOperators(view.operators);
+  const imagined: ClusterView = { ...view, operators, random: createSeededRandom(1) };
   for (const region of view.regions.entries()) {
     const plan = checkRegion(region, imagined);
-    if (plan !== undefined && take(plan)) return { plans, hasMore: true };
+    if (plan === undefined) continue;
+    operators.imagine(plan, view);
+    yield plan;
   }
   for (const scheduler of schedulers) {
     for (let plan = scheduler.run(imagined, unread); plan !== undefined; plan = scheduler.run(imagined, unread)) {
-      if (take(plan)) return { plans, hasMore: true };
+      operators.imagine(plan, view);
+      yield plan;
     }
   }
-  return { plans, hasMore: false };
 }

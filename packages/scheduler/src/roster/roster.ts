@@ -4,10 +4,15 @@
 // A cluster whose stores all run as `flotilla-etcd` is an etcd cluster. There every member holds every region, so `maxReplicas` follows the
 // number of voting members, and the checkers do the rest. Any other cluster keeps its number of replicas, whoever comes and goes.
 import { metapb, schedulerpb } from '@flotilla/protocol';
-import { isSchedulerError, lossesSurvivedBy, mostReplicas, SchedulerError } from '@flotilla/scheduler-client';
+import {
+  isLagging,
+  isSchedulerError,
+  lossesSurvivedBy,
+  mostReplicas,
+  SchedulerError,
+} from '@flotilla/scheduler-client';
 import { decodeJson, encodeJson, layoutKeys } from '../data-layout.ts';
 import type { DurableWriter } from '../durable-writer.ts';
-import { hasPeer } from '../operator/operator-plan.ts';
 import type { StateReader } from '../state-storage.ts';
 import type { StoreRegistry } from '../store-registry.ts';
 import type { PlacementStats } from '../view/cluster-view.ts';
@@ -218,10 +223,10 @@ export class Roster {
 
   #holdingsOf(storeId: number): Pick<schedulerpb.RosterMember, 'hasData' | 'votes'> {
     let [hasData, votes] = [true, true];
-    for (const { leader, pendingPeers, region } of this.#options.regions.entries()) {
-      const peer = region.peers.find((each) => each.storeId === storeId);
-      // Only a leader's report tells which replicas lag.
-      hasData &&= peer !== undefined && leader !== undefined && !hasPeer(pendingPeers, peer);
+    for (const view of this.#options.regions.entries()) {
+      const peer = view.region.peers.find((each) => each.storeId === storeId);
+      // A promotion only allows the vote. Each region gives it once its leader has confirmed that the replica has caught up.
+      hasData &&= peer !== undefined && !isLagging(peer, view);
       votes &&= peer !== undefined && peer.role !== metapb.PeerRole.Learner;
     }
     return { hasData, votes };

@@ -1,5 +1,7 @@
-import { getCommand, headerOf, snapCommand, TestCluster } from '@flotilla/test-harness';
+import type { schedulerpb } from '@flotilla/protocol';
+import { getCommand, headerOf, snapCommand, TestCluster, transferLeaderCommand } from '@flotilla/test-harness';
 import { expect, it } from 'vitest';
+import { followerOf, peerOn } from './membership/members.ts';
 
 it('tells the scheduler what was written and read since the last report, once', async () => {
   const cluster = await TestCluster.start(3);
@@ -28,5 +30,29 @@ it('tells the scheduler what was written and read since the last report, once', 
   expect(flows.at(-1)).toMatchObject({ written: 0, read: 0, bytes: 0 });
   expect(sum('ms')).toBeGreaterThan(500);
   expect(sum('ms')).toBeLessThan(3_000);
+  await cluster.close();
+});
+
+it("reports nothing from before a leader's election, and tells a member that has yet to answer from one that lags", async () => {
+  const cluster = await TestCluster.start(3);
+  for (let number = 0; number < 5; number += 1) await cluster.put(`k${number}`, 'four');
+  await cluster.sleep(5_000);
+  const [leader, heir] = [await cluster.awaitLeader(), followerOf(cluster)];
+  const silent = cluster
+    .regionOn(leader)
+    .peers.find(({ storeId }) => ![leader.storeId, heir.storeId].includes(storeId))!;
+  const reports: schedulerpb.RegionHeartbeatRequest[] = [];
+  const report = cluster.scheduler.regionHeartbeat.bind(cluster.scheduler);
+  cluster.scheduler.regionHeartbeat = (request) => {
+    if (request.leader?.storeId === heir.storeId) reports.push(request);
+    return report(request);
+  };
+  cluster.network.filter = ({ toPeer }) => toPeer?.id !== silent.id;
+  await cluster.execute(leader, transferLeaderCommand(headerOf(cluster.regionOn(leader)), peerOn(cluster, heir)));
+  await cluster.sleep(3_000);
+  expect(reports.map(({ flow }) => flow?.keysWritten)).toEqual(reports.map(() => 0));
+  expect(reports[0]?.flow?.intervalMs).toBeLessThan(1_000);
+  expect(reports[0]?.unheardPeerIds).toContain(silent.id);
+  expect(reports.at(-1)).toMatchObject({ pendingPeers: [silent], unheardPeerIds: [] });
   await cluster.close();
 });
