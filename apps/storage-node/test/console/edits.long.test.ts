@@ -1,9 +1,12 @@
 // An edit changes only what the user has changed, and a page says no more than it knows.
+import { fileURLToPath } from 'node:url';
 import { coordinatorOver } from '@flotilla/coordination';
 import type { Page } from 'playwright-core';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { ProcessUnderTest } from '../../../../packages/test-harness/src/processes/process-under-test.ts';
 import { hasNoBrowser, limitMs, useConsole } from './console-fixture.ts';
 
+const pathOf = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true });
 const textbox = (page: Page, name: string) => page.getByRole('textbox', { name, exact: true });
@@ -14,7 +17,11 @@ async function saveValue(page: Page): Promise<void> {
 }
 
 describe.skipIf(hasNoBrowser)('edits and lists on one node', { timeout: limitMs }, () => {
-  const fixture = useConsole({ stores: 1, regionBytes: 8 * 1024 * 1024 });
+  const fixture = useConsole({
+    stores: 1,
+    regionBytes: 8 * 1024 * 1024,
+    optionsOfNode: () => ({ machines: pathOf('sample-machines.mjs') }),
+  });
 
   test('what a cell shows can be typed into another of its column, and keeps its type', async () => {
     const document = (day: number) => ({
@@ -179,6 +186,17 @@ describe.skipIf(hasNoBrowser)('edits and lists on one node', { timeout: limitMs 
     await mails.add(2, { id: 'welcome', ifExists: 'replace' });
     await button(page, 'Remove it').click();
     await page.getByText('Only the job that was to replace it was removed.').waitFor();
+  });
+
+  test("Regions names the groups of a program's machine, and finds them by its name", async () => {
+    const call = ['--scheduler', fixture.cluster.scheduler, 'machine', 'call', 'hall', 'monday', 'enter'];
+    const { ended } = new ProcessUnderTest('flotilla', [pathOf('../../../cli/bin/flotilla.js'), ...call]);
+    expect(await ended).toMatchObject({ code: 0 });
+    const page = await fixture.open('regions');
+    await page.getByRole('rowheader', { name: 'machine hall, group 0' }).waitFor();
+    await page.getByRole('searchbox', { name: 'Search' }).fill('hall');
+    await page.getByText('holds group 0 of the machine hall.').waitFor();
+    expect(await page.getByRole('rowheader').count()).toBe(1);
   });
 
   test('Enter adds a configuration value, and a deleted one leads to its history', async () => {

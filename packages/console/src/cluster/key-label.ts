@@ -2,6 +2,7 @@ import { KeySpace, rawKeyPrefix } from '@flotilla/client';
 import {
   collectionOfIndexRange,
   compareKeys,
+  groupOfRange,
   isReservedKey,
   type KeyRange,
   lockNameOfFence,
@@ -19,6 +20,8 @@ const maxCharacters = 48;
 /** A short, readable label for a range of the cluster: its user keys, or the name of the other data that it holds. */
 export function labelOfRange(range: KeyRange): string {
   if (Buffer.from(range.startKey).toString('latin1') === 'm') return 'coordination';
+  const group = groupOfRange(range);
+  if (group !== undefined) return `machine ${group.name}, group ${group.number}`;
   const parts: string[] = [];
   const users = userKeys.outerRange(range);
   if (transactionalKeys.outerRange(range) !== undefined) {

@@ -1,7 +1,7 @@
 // Finds the regions of a key as a person types it. Raw keys, transactional keys and each collection lie in different places, and the text
 // does not always tell which is meant. So the key is looked up, and each match says what the text was taken for.
 import { KeySpace, rawKeyPrefix } from '@flotilla/client';
-import { collectionPrefix, prefixEnd, successorOf } from '@flotilla/region';
+import { collectionPrefix, groupOfRange, groupRange, prefixEnd, successorOf } from '@flotilla/region';
 import { clusterKeyOf, kindsOf, sampleOf, searchKey, shownEntryKey, shownKey } from '@flotilla/transaction';
 import type { RegionSearch } from '../api/regions.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
@@ -21,7 +21,7 @@ const noKey = new Uint8Array(0);
 const mostRegions = 10_000;
 
 /**
- * The regions of `text`: a key of any kind, `COLLECTION/KEY`, the beginning of either, or the name of a collection or a queue. `lookups` ends the reads of
+ * The regions of `text`: a key of any kind, `COLLECTION/KEY`, the beginning of either, or the name of a collection, a queue or a machine. `lookups` ends the reads of
  * data, whose region may be the one that is down; the scheduler is asked all the same.
  */
 export async function searchRegions(
@@ -34,6 +34,7 @@ export async function searchRegions(
   const found = await Promise.all([
     namedPlaces(access, text, mayRead, lookups),
     existingPlaces(access, text, mayRead, lookups),
+    machinePlaces(access, text),
   ]).then((places) => places.flat());
   const key = keyOfText(text);
   const start = rawKeys.inner(key);
@@ -73,6 +74,17 @@ async function namedPlaces(
   const ofQueue =
     queue === undefined ? [] : [transactionalRange(`the queue ${text}`, collectionPrefix(queue), prefixEnd)];
   return [...(await Promise.all(places)), ...ofQueue];
+}
+
+/** The groups of the machine of that name. Each that is in use has a region of its own. */
+async function machinePlaces({ closing, cluster }: ClusterAccess, name: string): Promise<Place[]> {
+  const start = groupRange({ name, number: 0 }).startKey;
+  const regions = await cluster.schedulerClient.scanRegions(start, prefixEnd(start.slice(0, -1)), mostRegions, closing);
+  return regions.flatMap(({ region }) => {
+    const group = groupOfRange(region);
+    if (group?.name !== name) return [];
+    return [{ what: `group ${group.number} of the machine ${name}`, start: region.startKey, end: region.endKey }];
+  });
 }
 
 /** The places that have the whole text as a key. */
