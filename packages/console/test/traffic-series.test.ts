@@ -20,9 +20,9 @@ test('the time in which a busy store has stalled is a gap, and that of an idle o
   expect(writesWith(sample(5, 15, 0), sample(15, 48, 0), sample(48, 58, 0))).toEqual([1, 1, 1, 1, 1]);
 });
 
-test('a late sample leaves no slot without its store', () => {
+test('the slot that a late sample has skipped is a gap, and no dip', () => {
   const late = [sample(9, 19, 100), sample(19, 31, 120), sample(31, 41, 100), sample(41, 51, 100)];
-  expect(writesWith(...late)).toEqual([11, 11, 11, 11, 11]);
+  expect(writesWith(...late)).toEqual([11, null, 11, 11, 11]);
 });
 
 test('the last seconds before a kill stay a gap when the store is back', () => {

@@ -47,19 +47,20 @@ export class TrafficSeries {
     }
   }
 
-  /** A sample stands for each slot since the one before. That of a store which has stalled does not tell when its requests were served. */
+  /** The slots that a late sample has skipped are gaps. So is its own after a stall, since it does not tell when its requests were served. */
   #addSample(sample: flotillapb.TrafficSample, fromMs: number): void {
-    const last = this.#pointOf(sample.atMs);
-    const first = Math.min(last, this.#pointOf(Math.max(fromMs, sample.atMs - this.#keptMs)) + 1);
-    const hasStalled = sample.intervalMs > 1.5 * this.#intervalMs && hasRequests(sample);
-    for (let point = first; point <= last; point++) {
-      if (hasStalled) this.#gaps.add(point);
-      const slot = this.#slotToChange(point);
-      slot.writes += perSecond(sample.writes, sample);
-      slot.reads += perSecond(sample.reads, sample);
-      addDelays(slot.writeDelays, sample.writeDelays);
-      addDelays(slot.readDelays, sample.readDelays);
+    const own = this.#pointOf(sample.atMs);
+    if (hasRequests(sample)) {
+      const first = this.#pointOf(Math.max(fromMs, sample.atMs - this.#keptMs)) + 1;
+      for (let point = first; point < own; point++) this.#gaps.add(point);
+      if (sample.intervalMs > 1.5 * this.#intervalMs) this.#gaps.add(own);
     }
+    const slot = this.#slots.getOrInsertComputed(own, () => ({ writes: 0, reads: 0, writeDelays: [], readDelays: [] }));
+    this.#stats.delete(own);
+    slot.writes += perSecond(sample.writes, sample);
+    slot.reads += perSecond(sample.reads, sample);
+    addDelays(slot.writeDelays, sample.writeDelays);
+    addDelays(slot.readDelays, sample.readDelays);
   }
 
   /** The traffic until `toMs`, without the unfinished interval that contains `toMs`. A sum that lacks a store's share is a gap. */
@@ -96,11 +97,6 @@ export class TrafficSeries {
 
   #pointOf(atMs: number): number {
     return Math.floor(atMs / this.#intervalMs);
-  }
-
-  #slotToChange(point: number): Slot {
-    this.#stats.delete(point);
-    return this.#slots.getOrInsertComputed(point, () => ({ writes: 0, reads: 0, writeDelays: [], readDelays: [] }));
   }
 
   #statsOf(point: number): Stats | undefined {
