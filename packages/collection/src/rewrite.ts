@@ -5,7 +5,7 @@
 // The record is stored like an entry, as JSON: { after: the last key in base64, read, changed, isFinished }. It stays after the end.
 
 import { compareKeys, rewriteKey, successorOf } from '@flotilla/region';
-import { type BytePair, CallTime, type EntryAccess, TransactionError, type WriteBuffer } from '@flotilla/txn-client';
+import { type BytePair, CallTime, type EntryAccess, type KeyTable, TransactionError } from '@flotilla/txn-client';
 import { contentOf, entryValue } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown } from './call-options.ts';
 import type { CollectionDependencies } from './collection-dependencies.ts';
@@ -79,7 +79,7 @@ class Rewrite<Value, Key> {
   #record = unbegun;
   #failures = 0;
   /** What the last piece has written. Its commit adds the rows to `buffer`. */
-  #written: { readonly buffer: WriteBuffer | undefined; readonly bytes: number } | undefined;
+  #written: { readonly buffer: KeyTable | undefined; readonly bytes: number } | undefined;
 
   constructor(
     deps: IndexDependencies,

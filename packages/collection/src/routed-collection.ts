@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import { type CallPlans, observed, observeMethods, subjectOf } from '@flotilla/client';
 import { weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
+import { keyText } from '@flotilla/region';
 import { inMilliseconds } from '@flotilla/runtime';
 import type { BytePair, WrittenValue } from '@flotilla/txn-client';
 import { admit, CallTime, checkedIterable, goesNearby, type Many, NearbyReader } from '@flotilla/txn-client';
@@ -151,7 +152,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
       const nearby = NearbyReader.for(this.#deps, maxStaleMs, { type: 'entries', keys: stored });
       const reader = nearby ?? (await freshReader(this.#deps, time));
       const pairs = await reader.getPairs(stored, () => time);
-      if (outerRead !== undefined) for (const key of stored) outerRead.addKey(key);
+      if (outerRead !== undefined) for (const key of stored) outerRead.addKey(keyText(key));
       return pairs.map((pair) => pair && this.#shape.decode(pair.key, pair.value));
     };
     return admit(
@@ -429,7 +430,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     const reading = admit(this.#deps, options, 1, (time) => withinTime(this.#deps, time, read), kindOfRead(options));
     if (outerRead === undefined) return reading;
     return reading.then((pair) => {
-      outerRead.addKey(stored);
+      outerRead.addKey(keyText(stored));
       return pair;
     });
   }

@@ -1,6 +1,6 @@
 import { collectionPrefix } from '@flotilla/region';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { CallTime, maxReadsUnderWay, resolveTransactionConfig, WriteBuffer } from '@flotilla/txn-client';
+import { CallTime, KeyTable, maxReadsUnderWay, resolveTransactionConfig } from '@flotilla/txn-client';
 import { entryValue } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
 import { IndexMaintainer } from '../src/indexes/index-maintainer.ts';
@@ -10,7 +10,7 @@ test("a program's reader without getPairs gets a bounded number of reads at once
   const index = { id: '1', name: 'email', on: ['email'], unique: true, isReady: true, keys: 'text' } as const;
   maintainer.note('users', { generation: '1', indexes: [index], dropped: [], failures: [] });
   const config = resolveTransactionConfig({});
-  const writes = new WriteBuffer(config);
+  const writes = new KeyTable(config);
   for (let email = 0; email < 300; email += 1) {
     const key = Buffer.concat([collectionPrefix('users'), Buffer.from(`${email}`)]);
     writes.set(key, entryValue(JSON.stringify({ email }), undefined));

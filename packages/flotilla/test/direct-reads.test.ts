@@ -60,6 +60,19 @@ test('a loop of cached reads lets the event loop turn', async () => {
   }
 });
 
+test('a transaction begins and ends without a turn, and a loop of those lets the event loop turn', async () => {
+  const { db } = await openShips();
+  const nothing = () => db.transaction(async () => {});
+  const costs = [];
+  // The scheduler may have to reserve further timestamps on disk just then.
+  for (let count = 0; count < 20; count += 1) costs.push(await nextTurn().then(() => costOf(nothing)));
+  expect(costs).toContainEqual(expect.objectContaining({ hasTurned: false }));
+  let hasTurned = false;
+  setImmediate(() => (hasTurned = true));
+  for (let count = 0; count < 100; count += 1) await nothing();
+  expect(hasTurned).toBe(true);
+});
+
 test.for(databases)('a write behind a cached read that nobody awaits fails the commit, %s', async ([, opening]) => {
   const { db, ships } = await openShips(opening);
   for (let attempt = 0; attempt < 5; attempt += 1) {

@@ -95,16 +95,16 @@ export class Latches {
   readonly #queues: Queues = new TransientMap();
   readonly #firsts: Firsts = new TransientMap();
 
-  /** The keys once no earlier request holds any of them: at once where that is so already. */
-  acquire(keys: readonly Uint8Array[]): HeldKeys | Promise<HeldKeys> {
+  /** The keys once no earlier request holds any of them: at once where that is so already. `names` has their `keyText`. */
+  acquire(keys: readonly Uint8Array[], names: readonly string[] = keys.map(keyText)): HeldKeys | Promise<HeldKeys> {
     const request = new LatchRequest(this.#queues, this.#firsts);
-    for (const key of keys) {
-      const name = keyText(key);
+    for (let at = 0; at < keys.length; at += 1) {
+      const name = names[at] as string;
       const queue = this.#queues.get(name);
       // The request names this key twice.
       if (queue?.at(-1) === request) continue;
       request.names.push(name);
-      request.keys.push(key);
+      request.keys.push(keys[at] as Uint8Array);
       if (queue === undefined) {
         this.#queues.set(name, [request]);
       } else {
@@ -124,9 +124,9 @@ export class Latches {
     return this.#queues.has(name);
   }
 
-  /** The request that is first in a key's queue. `name` is the key's `keyText`, if the caller has that. */
-  firstOf(key: Uint8Array, name?: string): HeldKeys | undefined {
-    return this.#queues.size === 0 ? undefined : this.#queues.get(name ?? keyText(key))?.[0];
+  /** The request that is first in the queue of the key with this `keyText`. */
+  firstOf(name: string): HeldKeys | undefined {
+    return this.#queues.size === 0 ? undefined : this.#queues.get(name)?.[0];
   }
 
   /** The requests that are first in any queue. */

@@ -23,8 +23,8 @@ import {
   RowWorkError,
   unmarkedVersion,
 } from '@flotilla/txn-format';
+import { bytesOfRemoval } from './committer/step-rows.ts';
 import { type Page, type PageEntry, removeEntries, rowBytesPerPage } from './entries/page-step.ts';
-import { bytesOfRemoval } from './entries/step-rows.ts';
 import type { SchemaVersions } from './indexes/schema-versions.ts';
 import { maxKeyErrors } from './key-error.ts';
 import type { PageHeads } from './memory/page-heads.ts';

@@ -1,39 +1,50 @@
+import { types } from 'node:util';
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import { noteWait } from '@flotilla/runtime';
-import { hasTimeToLive, laterOf, leaderTimestamp, withFixedExpiry } from '@flotilla/txn-format';
+import { leaderTimestamp } from '@flotilla/txn-format';
+import type { Committers } from './committer/committer.ts';
+import { ReadCheck } from './committer/read-check.ts';
+import { TransactionCommit, type TransactionOutcome } from './committer/transaction-commit.ts';
 import { retryableError, takenError } from './key-error.ts';
-import { isPatch, PatchWriter } from './patches/patch-writer.ts';
-import { ReadCheck } from './read-check.ts';
-import { checkRegion } from './region-check.ts';
+import type { PageHeads } from './memory/page-heads.ts';
+import type { KeyRecords } from './records/key-records.ts';
 import { type Change, contextOf, type RegionSteps } from './region-steps.ts';
-import type { RegionView } from './region-storage.ts';
-import { isAscending } from './request-scope.ts';
+import { lastOfEach } from './request-scope.ts';
 import { notePrewrite } from './request-span.ts';
-import type { KeptKey, KeyReservations } from './reservations/key-reservations.ts';
-import { lockToAwait, type PrewriteFacts, prewrite } from './steps/prewrite.ts';
+import type { KeptKey } from './reservations/key-reservations.ts';
+import { givesWay, hasOnlyConflicts, isPatch, lockToAwait, prewrite } from './steps/prewrite.ts';
 import type { TransactionCounts } from './transaction-stats.ts';
+
+type Request = kvrpcpb.PrewriteRequest;
+type Response = kvrpcpb.PrewriteResponse;
+type AwaitUnlock = (request: kvrpcpb.AwaitUnlockRequest) => Promise<unknown>;
+
+/** A response, or else the lock behind which the request waits in the store. */
+interface Decided {
+  readonly response: Response;
+  readonly lock?: kvrpcpb.LockInfo | undefined;
+}
 
 /** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
 const maxPrewriteWaitMs = 100;
+/** A transaction waits for so many writes under way at what it has read. The first one nearly always ends it with a conflict. */
+const maxPendingWaits = 3;
 
 const noTimestamp = retryableError('the leader gets no timestamp from the scheduler');
+const { create } = kvrpcpb.PrewriteResponse;
 
-type AwaitUnlock = (request: kvrpcpb.AwaitUnlockRequest) => Promise<unknown>;
-
-/** Answers prewrites: chooses the step for one with patches or without, waits behind a lock, and ends the transaction's reservation. */
+/** Answers prewrites: has the region's committer commit a whole transaction, or else locks the keys. Waits behind a lock, and ends the transaction's reservation. */
 export class Prewrites {
   readonly #steps: RegionSteps;
-  readonly #reservations: KeyReservations;
-  readonly #patches: PatchWriter;
+  readonly #committers: Committers;
   readonly #counts: TransactionCounts;
   readonly #awaitUnlock: AwaitUnlock;
   #isClosed = false;
 
-  constructor(steps: RegionSteps, counts: TransactionCounts, awaitUnlock: AwaitUnlock) {
+  constructor(steps: RegionSteps, committers: Committers, counts: TransactionCounts, awaitUnlock: AwaitUnlock) {
     this.#steps = steps;
-    this.#reservations = steps.reservations;
-    this.#patches = new PatchWriter(steps);
+    this.#committers = committers;
     this.#counts = counts;
     this.#awaitUnlock = awaitUnlock;
   }
@@ -43,75 +54,22 @@ export class Prewrites {
     this.#isClosed = true;
   }
 
-  async prewrite(asked: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {
+  async prewrite(request: Request): Promise<Response> {
+    const steps = this.#steps;
+    const { knowledge, notes, reservations } = steps;
     // The run under an aborted reservation may have no lock yet, whose rollback would stop it.
-    const age = this.#reservations.of(asked)?.age;
-    if (age !== undefined && this.#steps.notes.isAbortOrdered(age))
-      return kvrpcpb.PrewriteResponse.create({ errors: [retryableError('an operator has aborted the transaction')] });
-    if (asked.mutations.some(isPatch)) return this.#commitPatches(asked);
-    let request = asked;
-    if (asked.minCommitTs === leaderTimestamp) {
-      const fresh = await this.#steps.freshTimestamp();
-      if (fresh === undefined) return kvrpcpb.PrewriteResponse.create({ errors: [noTimestamp], lacksTimestamp: true });
-      request = { ...asked, minCommitTs: fresh + 1n };
-    }
-    let computed = 0n;
-    let lock: kvrpcpb.LockInfo | undefined;
-    const keys = request.mutations.map(({ key }) => key);
-    // A transaction that has locked keys for update has more to lose, and first waits briefly.
-    const givesWay = request.givesWay === true && !request.mutations.some(({ pessimistic }) => pessimistic);
-    const check = request.reads && new ReadCheck(this.#steps, request, request.reads);
-    const step: Change<kvrpcpb.PrewriteResponse> = {
-      keys,
-      whenLatched: (held) => check?.whenLatched(held),
-      whenEntered: () => {
-        if (request.maxCommitTs > 0n) this.#steps.knowledge.doubtReadsFrom(request.maxCommitTs);
-      },
-      decide: (scope, view) => {
-        notePrewrite(view.meter, request);
-        const facts = this.#factsFor(request, view, check && (() => check.verdict(scope, view)));
-        const outcome = prewrite(withExpiries(request, facts.nowMs), scope, facts);
-        computed = outcome.computed;
-        lock = lockToAwait(request, outcome.response, scope);
-        return outcome.response;
-      },
-      computed: () => computed,
-      whenReserved: givesWay ? (kept) => kvrpcpb.PrewriteResponse.create(this.giveWay(kept)) : undefined,
-      addsData: request.mutations.some(({ op }) => op === kvrpcpb.Op.Put),
-      isFinal: (decided) => hasOnlyConflicts(decided) || lock !== undefined,
-      needsSafePoint: true,
-    };
-    const { create } = kvrpcpb.PrewriteResponse;
-    const change = () =>
-      this.#isPage(request, keys) ? this.#changePage(request, step) : this.#steps.change(request, create, step);
-    const response = await (check?.around(change) ?? change());
-    this.#counts.prewritten(response);
+    const age = reservations.of(request)?.age;
+    if (age !== undefined && notes.isAbortOrdered(age))
+      return create({ errors: [retryableError('an operator has aborted the transaction')] });
+    const entered = steps.enter(request, { keys: request.mutations.map(({ key }) => key) }, 'write');
+    if (entered.type === 'refused') return create({ regionError: entered.error });
+    notePrewrite(entered.value.meter, request);
+    if (request.maxCommitTs > 0n) knowledge.doubtReadsFrom(request.maxCommitTs);
+    const { lock, response } = await this.#decide(request);
+    if (response.lacksTimestamp !== true) this.#counts.prewritten(response);
     if (response.regionError !== undefined) return response;
-    if (lock !== undefined) return this.#prewriteBehind(lock, asked);
-    if (request.endsClaim === true && response.errors.length === 0)
-      this.#reservations.end(this.#reservations.of(request));
-    return response;
-  }
-
-  /** Whether a prewrite is as large as a page of a load, and has its keys in the order in which clients send them. */
-  #isPage(request: kvrpcpb.PrewriteRequest, keys: readonly Uint8Array[]): boolean {
-    const { limits, storage } = this.#steps;
-    if (keys.length < limits.rowsPerCommit || !isAscending(keys, (key) => key)) return false;
-    const ends = [keys[0], keys.at(-1)] as Uint8Array[];
-    return checkRegion(storage, contextOf(request), { keys: ends }).type === 'done';
-  }
-
-  async #changePage(request: kvrpcpb.PrewriteRequest, step: Change<kvrpcpb.PrewriteResponse>) {
-    using heads = this.#steps.readHeads(contextOf(request));
-    await heads.read(step.keys);
-    return await this.#steps.change(request, kvrpcpb.PrewriteResponse.create, { ...step, heads });
-  }
-
-  async #commitPatches(request: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {
-    const response = await this.#patches.commit(request);
-    this.#counts.prewritten(response);
-    if (request.endsClaim === true && response.onePcCommitTs > 0n)
-      this.#reservations.end(this.#reservations.of(request));
+    if (lock !== undefined) return this.#prewriteBehind(lock, request);
+    if (request.endsClaim === true && response.errors.length === 0) reservations.end(reservations.of(request));
     return response;
   }
 
@@ -122,27 +80,79 @@ export class Prewrites {
     return { errors: [takenError(key)] };
   }
 
-  #factsFor(
-    { hasNoSnapshot, isRepeated, startVersion }: kvrpcpb.PrewriteRequest,
-    view: RegionView,
-    checkReads?: PrewriteFacts['checkReads'],
-  ): PrewriteFacts {
-    const { knowledge, maxReadTs } = this.#steps;
-    const memory = knowledge.memory(view);
-    // The first copy may still come, and then has to find this one's commit.
-    if (isRepeated === true) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, startVersion);
-    return {
-      maxReadTs: knowledge.knowsReads(view) ? maxReadTs.value : undefined,
-      nowMs: this.#steps.nowMs(),
-      mayBeApplied: hasNoSnapshot !== true || startVersion <= knowledge.mayBeAppliedUpTo(view),
-      checkReads,
-    };
+  /** Patches are committed in one phase or not at all, since only the client can apply them under locks. */
+  async #decide(asked: Request): Promise<Decided> {
+    const steps = this.#steps;
+    const mutations = lastOfEach(asked.mutations, ({ key }) => key);
+    const isWhole = mutations.length > 0 && (asked.tryOnePc || asked.reads !== undefined);
+    const hasPatches = asked.mutations.some(isPatch);
+    const isOdd = (mutation: kvrpcpb.Mutation): boolean => isPatch(mutation) && !isEntryKey(mutation.key);
+    if (hasPatches && (!isWhole || mutations.length < asked.mutations.length || mutations.some(isOdd)))
+      return leftToLocks();
+    let { minCommitTs } = asked;
+    if (minCommitTs === leaderTimestamp) {
+      // The round of patches fetches timestamps in any case.
+      const fresh = hasPatches ? 0n : await steps.freshTimestamp();
+      if (fresh === undefined) return { response: create({ errors: [noTimestamp], lacksTimestamp: true }) };
+      minCommitTs = fresh + 1n;
+    }
+    const isAsAsked = mutations === asked.mutations && minCommitTs === asked.minCommitTs;
+    const request = isAsAsked ? asked : { ...asked, mutations, minCommitTs };
+    // A prewrite as large as a page of a load, with its keys in the order in which clients send them.
+    const isPage = mutations.length >= steps.limits.rowsPerCommit && mutations === asked.mutations && !hasPatches;
+    using heads = isPage ? steps.readHeads(contextOf(request)) : undefined;
+    if (heads !== undefined) await heads.read(mutations.map(({ key }) => key));
+    const outcome = isWhole ? await this.#commit(request, heads) : undefined;
+    if (outcome?.response !== undefined) return { response: outcome.response, lock: outcome.lock };
+    return hasPatches ? leftToLocks() : await this.#lock(request, heads);
   }
 
-  async #prewriteBehind(
-    { key, lockVersion }: kvrpcpb.LockInfo,
-    request: kvrpcpb.PrewriteRequest,
-  ): Promise<kvrpcpb.PrewriteResponse> {
+  async #commit(request: Request, heads: PageHeads | undefined): Promise<TransactionOutcome> {
+    using check = request.reads && new ReadCheck(this.#steps, request, request.reads);
+    const commit = new TransactionCommit(request, check, heads);
+    const passing = check?.begin();
+    const regionError = types.isPromise(passing) ? await passing : passing;
+    if (regionError !== undefined) return commit.refusal(regionError);
+    for (let waits = 0; ; waits += 1) {
+      const outcome = await this.#committers.commit(commit);
+      if (outcome.pending === undefined || waits === maxPendingWaits) return outcome;
+      noteWait(request.context);
+      await outcome.pending;
+    }
+  }
+
+  async #lock(request: Request, heads: PageHeads | undefined): Promise<Decided> {
+    const steps = this.#steps;
+    let computed = 0n;
+    let lock: kvrpcpb.LockInfo | undefined;
+    const step: Change<Response> = {
+      keys: request.mutations.map(({ key }) => key),
+      heads,
+      hasEntered: true,
+      decide: (scope, view) => {
+        const mayBeCommitted = steps.mayBePrewritten(view, request);
+        const fateOf = (records: KeyRecords) => records.fateOf(request.startVersion, mayBeCommitted);
+        const maxReadTs = steps.knowledge.knowsReads(view) ? steps.maxReadTs.value : undefined;
+        const outcome = prewrite(
+          request,
+          scope,
+          { fateOf, nowMs: steps.nowMs(), safePoint: scope.safePoint },
+          maxReadTs,
+        );
+        computed = outcome.computed;
+        lock = lockToAwait(request, outcome.response.errors, scope);
+        return outcome.response;
+      },
+      computed: () => computed,
+      whenReserved: givesWay(request) ? (kept) => create(this.giveWay(kept)) : undefined,
+      addsData: request.mutations.some(({ op }) => op === kvrpcpb.Op.Put),
+      isFinal: (decided) => hasOnlyConflicts(decided) || lock !== undefined,
+      needsSafePoint: true,
+    };
+    return { response: await steps.change(request, create, step), lock };
+  }
+
+  async #prewriteBehind({ key, lockVersion }: kvrpcpb.LockInfo, request: Request): Promise<Response> {
     const { clock } = this.#steps.runtime;
     const waitMs = Math.min(request.waitMs, maxPrewriteWaitMs);
     const beganMs = clock.monotonicMs();
@@ -155,22 +165,7 @@ export class Prewrites {
   }
 }
 
-/**
- * A conflict is a commit or rollback that has been applied, and is never taken back. After a failed precondition the client reads, and
- * giving way is never wrong.
- */
-function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {
-  return (
-    errors.length > 0 && errors.every(({ conflict, takenKey }) => conflict !== undefined || takenKey !== undefined)
-  );
-}
-
-/** Turns the times to live of a prewrite's entries into expiries. */
-function withExpiries(request: kvrpcpb.PrewriteRequest, nowMs: number): kvrpcpb.PrewriteRequest {
-  if (!request.mutations.some(({ key, value }) => isEntryKey(key) && hasTimeToLive(value))) return request;
-  const mutations = request.mutations.map((one) => {
-    const value = isEntryKey(one.key) ? withFixedExpiry(one.value, nowMs) : one.value;
-    return value === one.value ? one : { ...one, value };
-  });
-  return { ...request, mutations };
+/** The answer to a request of which nothing was done, and whose patches the client has to apply under locks. */
+function leftToLocks(): Decided {
+  return { response: create({ errors: [retryableError('the leader cannot apply these patches')], needsLocks: true }) };
 }

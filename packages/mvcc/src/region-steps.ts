@@ -34,22 +34,26 @@ export interface Change<Response> {
   readonly addsData?: boolean;
   /** The users' keys that the step reads or changes. They are latched. */
   readonly keys: readonly Uint8Array[];
+  /** The `keyText` of those keys, if the caller has it. */
+  readonly names?: readonly string[];
   /** A further latch, for a record of the region itself. No request has that key, and it need not lie in the region. */
   readonly recordLatch?: Uint8Array;
   /** Heads that were read for the step, which then does not read them one by one. */
   readonly heads?: PageHeads | undefined;
-  /** Whether the step serves a group of requests, each of which has entered the region by itself. */
-  readonly isGroup?: boolean;
+  /** Whether the step's requests have been counted for the region's load already. */
+  readonly hasEntered?: boolean;
+  /** Whether `decide` keeps each of its commits from the keys that others have reserved. */
+  readonly meetsReservations?: boolean;
   /** Runs once the region has let the request in, before anything else. */
   readonly whenEntered?: () => void;
   /** Decides by the records as they are, and adds what is to change. Waits for nothing. */
-  readonly decide: (scope: RequestScope, view: RegionView) => Response;
+  readonly decide: (scope: RequestScope, view: RegionView, held: HeldKeys) => Response;
   /** The timestamp from which on readers are to wait for the changes; none unless given. */
   readonly computed?: () => bigint;
   /** Whether no quorum has to confirm this answer: every later leader would give it too, or it never reaches the client. */
   readonly isFinal?: (response: Response) => boolean;
   /** Runs once the keys are latched, before the decision, and may wait. A region error ends the step. */
-  readonly whenLatched?: (held: HeldKeys) => Promise<errorpb.Error | undefined> | undefined;
+  readonly whenLatched?: (held: HeldKeys) => Promise<errorpb.Error | undefined> | errorpb.Error | undefined;
   /** Whether the decision depends on the safe point. */
   readonly needsSafePoint?: boolean;
   /** Answers at once if another transaction's reservation keeps one of the keys. Without this, the step waits briefly and is then refused. */
@@ -137,8 +141,13 @@ export class RegionSteps {
   }
 
   /** The timestamp for a request that has `leaderTimestamp`. Without one, the client is told to bring its own. */
-  freshTimestamp(): Promise<bigint | undefined> {
-    return this.schedulerTime?.next() ?? Promise.resolve(undefined);
+  freshTimestamp(): Promise<bigint | undefined> | bigint | undefined {
+    return this.schedulerTime?.next();
+  }
+
+  /** Whether another copy of a prewrite may have been applied. */
+  mayBePrewritten(view: RegionView, { hasNoSnapshot, isRepeated, startVersion }: kvrpcpb.PrewriteRequest): boolean {
+    return this.knowledge.mayBeApplied(view, startVersion, isRepeated === true) || hasNoSnapshot !== true;
   }
 
   /** The first thing that each call does: see `region-check.ts`. `change` does it by itself. The call counts for the region's load. */
@@ -193,16 +202,19 @@ export class RegionSteps {
     create: (fields: Partial<Response>) => Response,
     change: Change<Response>,
   ): Promise<Response> {
-    const { computed, decide, isFinal, keys, needsSafePoint = false, recordLatch } = change;
+    const { keys, names, needsSafePoint = false, recordLatch } = change;
     const context = contextOf(request);
     const refuse = (regionError: errorpb.Error) => create({ regionError } as Partial<Response>);
-    const entered = change.isGroup ? checkRegion(this.storage, context, change) : this.enter(request, change, 'write');
+    const entered = change.hasEntered
+      ? checkRegion(this.storage, context, change)
+      : this.enter(request, change, 'write');
     if (entered.type === 'refused') return refuse(entered.error);
     change.whenEntered?.();
     const preparing = this.prepared(context, entered);
     const prepared = types.isPromise(preparing) ? await preparing : preparing;
     if (prepared.type === 'refused') return refuse(prepared.error);
-    const latched = this.latches.acquire(recordLatch === undefined ? keys : [...keys, recordLatch]);
+    const latched =
+      recordLatch === undefined ? this.latches.acquire(keys, names) : this.latches.acquire([...keys, recordLatch]);
     const queuedAtMs = types.isPromise(latched) ? this.runtime.clock.monotonicMs() : undefined;
     if (queuedAtMs !== undefined) noteWait(context);
     const held = types.isPromise(latched) ? await latched : latched;
@@ -210,7 +222,7 @@ export class RegionSteps {
     try {
       if (queuedAtMs !== undefined && this.hasCallerGone(context, queuedAtMs)) return refuse(callerHasGone);
       const readying = change.whenLatched?.(held);
-      const obstacle = readying && (await readying);
+      const obstacle = types.isPromise(readying) ? await readying : readying;
       if (obstacle !== undefined) return refuse(obstacle);
       // A view is valid until the next wait.
       let view =
@@ -221,7 +233,7 @@ export class RegionSteps {
         if (needsSafePoint) view = this.withSafePoint(view);
         if (view.type === 'refused') return refuse(view.error);
         scope = this.scopeOf(view.value, held, change.heads?.isCurrent ? change.heads : undefined);
-        response = decide(scope, view.value);
+        response = change.decide(scope, view.value, held);
         if (scope.awaited !== undefined) {
           const error = await scope.awaited(context);
           view = error === undefined ? this.storage.view(context) : { type: 'refused', error };
@@ -232,17 +244,18 @@ export class RegionSteps {
       }
       const changes = scope.changes.list;
       if (changes.length === 0) {
-        if (isFinal?.(response) === true) return response;
+        if (change.isFinal?.(response) === true) return response;
         // Not awaited here, so that the latches are free meanwhile: refusals on a busy key would each hold it for a round trip.
         return this.storage.confirm(context).then((error) => (error === undefined ? response : refuse(error)));
       }
       assertSound(scope.changes, held, response);
-      const kept = this.reservations.firstKept(context.regionId, scope.changes.taken, request);
+      const taken = change.meetsReservations ? [] : scope.changes.taken;
+      const kept = this.reservations.firstKept(context.regionId, taken, request);
       // Not awaited here, since the reservation's own transaction needs the latches.
       if (kept !== undefined) return change.whenReserved?.(kept) ?? this.#changeBehind(kept, request, create, change);
       if (scope.changes.locked.length > 0) this.#noteClient(request);
       // Set in the turn in which the timestamp was computed, so that no read comes between.
-      held.visibleFrom = computed?.() ?? 0n;
+      held.visibleFrom = change.computed?.() ?? 0n;
       const { addsData = false } = change;
       if (scope.changes.entries.length > 0) this.#noteEntries(view.value, scope.changes.entries);
       const endWrite = this.caches.beginWrite(view.value, { names: held.names, changes: scope.changes, addsData });

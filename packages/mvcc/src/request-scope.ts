@@ -60,7 +60,6 @@ export class RequestScope implements Histories {
   readonly #shared: SharedState;
   readonly #held: HeldKeys | undefined;
   readonly #heads: PageHeads | undefined;
-  #kept: Map<string, KeyRecords> | undefined;
   #changes: RecordChanges | undefined;
 
   constructor(
@@ -92,25 +91,22 @@ export class RequestScope implements Histories {
     return this.#memory.conversion.isDone;
   }
 
+  /** A key's records as they were before the step. */
   records(key: Uint8Array, name: string = this.#nameOf(key)): KeyRecords {
-    return this.#kept?.get(name) ?? this.storedRecords(key, name);
-  }
-
-  /** A key's records as they were before the step, even if they are kept. */
-  storedRecords(key: Uint8Array, name: string): KeyRecords {
     assert(this.holdsKey(key), 'a request reads and changes only keys of its region');
     return new KeyRecords(key, name, this.#view, this, this.#headInPage(name) ?? this.#cachedHead(key, name));
   }
 
-  /** Has `records` give these from now on, so that later decisions of the step see the key's newest commit. */
-  keep(records: KeyRecords): void {
-    this.#kept ??= new Map();
-    this.#kept.set(records.name, records);
+  /** A key's records with the commits and rollbacks that the step has decided so far. */
+  currentRecords(key: Uint8Array, name: string): KeyRecords {
+    const head = this.#changes?.heads.get(name);
+    if (head === undefined) return this.records(key, name);
+    return new KeyRecords(key, name, this.changes.over(this.#view), this, head);
   }
 
-  /** Whether the records of the key with this `keyText` are kept. */
-  keeps(name: string): boolean {
-    return this.#kept?.has(name) === true;
+  /** Whether the step has committed or rolled back the key with this `keyText`. */
+  hasChanged(name: string): boolean {
+    return this.#changes?.heads.has(name) === true;
   }
 
   holdsKey(key: Uint8Array): boolean {

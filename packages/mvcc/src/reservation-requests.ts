@@ -78,7 +78,7 @@ async function awaitLocks(
     return create({ isHeld: reservation.state === 'live', errors });
   };
   while (true) {
-    const response = await steps.change(request, create, { keys, isGroup: true, decide, isFinal: () => true });
+    const response = await steps.change(request, create, { keys, hasEntered: true, decide, isFinal: () => true });
     const lock = response.errors[0]?.locked;
     const leftMs = Math.floor(endMs - clock.monotonicMs());
     if (lock === undefined || leftMs <= 0 || reservation.state !== 'live') return response;

@@ -68,14 +68,29 @@ export class SchedulerTime {
    * A timestamp that is later than all that were given out before the call; `undefined` if the scheduler gives none in time. The calls of
    * one turn share a request.
    */
-  next(waitMs = maxAskingMs): Promise<bigint | undefined> {
-    return this.#within(waitMs, () => this.#fetch(() => this.#time.timestamp(), itself));
+  next(waitMs = maxAskingMs): Promise<bigint | undefined> | bigint {
+    return this.#atOnce(1) ?? this.#within(waitMs, () => this.#fetch(() => this.#time.timestamp(), itself));
   }
 
   /** As `next`, for several timestamps. */
-  nextMany(count: number, waitMs: number): Promise<readonly bigint[] | undefined> {
+  nextMany(count: number, waitMs: number): Promise<readonly bigint[] | undefined> | readonly bigint[] {
+    const first = this.#atOnce(count);
+    if (first !== undefined) return Array.from({ length: count }, (_, at) => first + BigInt(at));
     const ask = () => Promise.all(Array.from({ length: count }, () => this.#time.timestamp()));
     return this.#within(waitMs, () => this.#fetch(ask, (all) => all.reduce(laterOf, 0n)));
+  }
+
+  #atOnce(count: number): bigint | undefined {
+    const first = this.#time.timestampsAtOnce?.(count);
+    if (first !== undefined) this.#hear(first + BigInt(count - 1), undefined);
+    return first;
+  }
+
+  #hear(timestamp: bigint, askedMs: number | undefined): void {
+    this.#isSilent = false;
+    this.#reached = laterOf(this.#reached, timestamp);
+    this.#heardMs = this.#runtime.clock.monotonicMs();
+    this.#tripMs = this.#heardMs - (askedMs ?? this.#heardMs);
   }
 
   #within<Answer>(waitMs: number, fetch: () => Promise<Answer | undefined>): Promise<Answer | undefined> {
@@ -104,11 +119,8 @@ export class SchedulerTime {
     this.#questions += 1;
     const answer = await ask().catch(() => undefined);
     this.#questions -= 1;
-    this.#isSilent = answer === undefined;
-    if (answer === undefined) return undefined;
-    this.#reached = laterOf(this.#reached, latestOf(answer));
-    this.#heardMs = this.#runtime.clock.monotonicMs();
-    this.#tripMs = this.#heardMs - askedMs;
+    if (answer === undefined) this.#isSilent = true;
+    else this.#hear(latestOf(answer), askedMs);
     return answer;
   }
 }

@@ -3,6 +3,7 @@ import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { BackgroundScans } from './background-scans.ts';
+import { Committers } from './committer/committer.ts';
 import type { DirectReads } from './direct-reads.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
 import { StoreSweepers } from './entries/store-sweepers.ts';
@@ -128,13 +129,15 @@ export class TransactionStore {
       onLeadingEnded: (regionId) => {
         this.#backgroundScans.forget(regionId);
         this.#reservations.forget(regionId);
+        committers.forget(regionId);
       },
     };
     this.#steps = new RegionSteps({ hooks, limits, runtime, storage, time });
     this.time = this.#steps.schedulerTime;
     this.#reservations = this.#steps.reservations;
-    const writer = new EntryWriter(this.#steps);
-    this.#prewrites = new Prewrites(this.#steps, this.#counts, (request) => this.awaitUnlock(request));
+    const committers: Committers = new Committers(this.#steps);
+    const writer = new EntryWriter(this.#steps, committers);
+    this.#prewrites = new Prewrites(this.#steps, committers, this.#counts, (request) => this.awaitUnlock(request));
     this.#reads = new SnapshotReads(this.#steps, writer, this.#counts);
     this.direct = this.#reads.direct;
     const worker = kvEngine && openPushdownWorker(pushdownWorker, kvEngine, runtime);

@@ -117,6 +117,11 @@ export abstract class InProcessSchedulerClient<Scheduler extends InProcessSchedu
     return true;
   }
 
+  /** The scheduler, unless a call would fail. */
+  protected get reached(): Scheduler | undefined {
+    return this.#isClosed || !this.isReachable ? undefined : this.scheduler;
+  }
+
   /** The scheduler, for one call. @throws {SchedulerError} when the client is closed or does not reach it, or `signal` has aborted. */
   protected reach(call: string, signal: AbortSignal | undefined): Scheduler {
     if (this.#isClosed) throw new SchedulerError('closed', `${call}: the client is closed`);

@@ -57,6 +57,8 @@ export interface SchedulerClient {
    * This call and the two for the safe point are optional, since only transactions and backups need them; see `timestampCallsOf`.
    */
   allocateTimestamps?(count: number, signal?: AbortSignal): Promise<schedulerpb.Timestamp>;
+  /** As `allocateTimestamps`, from a scheduler in this process; `undefined` if that call would have to wait, or would fail. */
+  timestampsAtOnce?(count: number): schedulerpb.Timestamp | undefined;
   /** Up to when versions of transactional keys may have been collected, in milliseconds of the timestamps; 0 for never. */
   getGcSafePoint?(signal?: AbortSignal): Promise<number>;
   /** Moves the safe point forward; resolves with the one that holds, which never goes back. */

@@ -35,8 +35,12 @@ export class DurableWriter {
    * @throws {SchedulerError} with code `unavailable`.
    */
   requireLeadership(): void {
-    if (this.#engine.isLeading?.() !== false) return;
-    throw new NotLeadingError('another member of the scheduler may lead by now');
+    if (!this.isLeading) throw new NotLeadingError('another member of the scheduler may lead by now');
+  }
+
+  /** Whether `requireLeadership` would return. */
+  get isLeading(): boolean {
+    return this.#engine.isLeading?.() !== false;
   }
 
   /**

@@ -20,6 +20,10 @@ export class LocalSchedulerClient extends InProcessSchedulerClient<SchedulerCore
     return this.reach('allocateTimestamps', signal).timestamps.allocate(count);
   }
 
+  timestampsAtOnce(count: number): schedulerpb.Timestamp | undefined {
+    return this.reached?.timestamps.allocateAtOnce(count);
+  }
+
   async getGcSafePoint(signal?: AbortSignal): Promise<number> {
     return this.reach('getGcSafePoint', signal).getGcSafePoint();
   }

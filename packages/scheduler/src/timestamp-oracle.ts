@@ -178,20 +178,32 @@ export class TimestampOracle {
     const askedMs = this.#timeMs;
     for (;;) {
       this.#writer.requireLeadership();
-      // A write may take longer than the window. Its reservation still serves the requests that came in time.
-      const physical = Math.min(this.#timeMs, this.#mark - 1);
-      const given = count + (physical === this.#last.physical ? this.#last.count : 0);
-      if (physical >= askedMs && given <= timestampsPerMs) {
-        this.#last = { physical, count: given };
-        this.#renewInTime();
-        this.#givenAtMs = this.#clock.monotonicMs();
-        this.#planRenewal();
-        const leadMs = physical - this.#clock.wallMs();
-        return { physical, logical: given - 1, leadMs: leadMs > 0 ? leadMs : undefined };
-      }
+      const timestamp = this.#take(count, askedMs);
+      if (timestamp !== undefined) return timestamp;
       await (this.#timeMs < this.#mark ? this.#timers.sleep(1) : (this.#saving ?? this.#reserve()));
       this.#followClock(count);
     }
+  }
+
+  /** As `allocate`, for at most 2^18 timestamps; `undefined` if that would wait or fail. */
+  allocateAtOnce(count: number): schedulerpb.Timestamp | undefined {
+    if (this.#msUntilBegin() > 0 || !this.#writer.isLeading) return undefined;
+    this.#followClock(count);
+    return this.#take(count, this.#timeMs);
+  }
+
+  /** Gives out timestamps with a physical part from `askedMs` on, if the reservation and the millisecond have room. */
+  #take(count: number, askedMs: number): schedulerpb.Timestamp | undefined {
+    // A write may take longer than the window. Its reservation still serves the requests that came in time.
+    const physical = Math.min(this.#timeMs, this.#mark - 1);
+    const given = count + (physical === this.#last.physical ? this.#last.count : 0);
+    if (physical < askedMs || given > timestampsPerMs) return undefined;
+    this.#last = { physical, count: given };
+    this.#renewInTime();
+    this.#givenAtMs = this.#clock.monotonicMs();
+    this.#planRenewal();
+    const leadMs = physical - this.#clock.wallMs();
+    return { physical, logical: given - 1, leadMs: leadMs > 0 ? leadMs : undefined };
   }
 
   /**

@@ -108,6 +108,8 @@ export class CallTime extends Deadline<TransactionError> {
 
   /** A timestamp that is later than this moment. */
   timestamp(source: TimestampSource): Promise<bigint> {
+    const timestamp = this.ended === undefined ? source.atOnce(1) : undefined;
+    if (timestamp !== undefined) return Promise.resolve(timestamp);
     return during(
       'scheduler',
       this.#wait('a timestamp from the scheduler', () => source.next(), 'timestamps'),

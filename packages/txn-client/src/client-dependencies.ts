@@ -4,6 +4,7 @@ import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import type { HeartBeats } from './heart-beats.ts';
+import type { KeyTable } from './key-table.ts';
 import type { LeaderTimestamps } from './leader-timestamps.ts';
 import type { LockResolver } from './lock-resolver.ts';
 import type { NearbyReplicas } from './nearby/nearby-replicas.ts';
@@ -15,13 +16,8 @@ import type { TimestampSource } from './timestamp-source.ts';
 /** The schema version that a transaction keeps for each of its entries, by their `keyText`. */
 export type KeptSchemaVersions = ReadonlyMap<string, bigint>;
 
-/** The writes of a transaction, by the `keyText` of their keys. A deletion has no value. */
-export interface OwnWrites {
-  readonly byKey: ReadonlyMap<string, { readonly key: Uint8Array; readonly value: Uint8Array | undefined }>;
-  set(key: Uint8Array, value: Uint8Array | undefined): void;
-  /** @throws {TransactionError} with code `transactionTooLarge` unless so many more keys and bytes fit. */
-  checkRoom(keys: number, bytes: number): void;
-}
+/** The writes of a transaction. */
+export type OwnWrites = Pick<KeyTable, 'checkRoom' | 'set' | 'writeOf' | 'writes'>;
 
 /** The states that a transaction assumes in the place of reading them. See `preconditions.ts`. */
 export interface AssumedStates {
@@ -30,7 +26,8 @@ export interface AssumedStates {
    * `name` is the key's `keyText`, if the caller has that.
    */
   add(key: Uint8Array, pair: BytePair | undefined, name?: string): void;
-  get(key: Uint8Array): { readonly pair: BytePair | undefined } | undefined;
+  /** What is assumed of the key with this `keyText`. */
+  get(name: string): { readonly pair: BytePair | undefined } | undefined;
 }
 
 /** How a commit learns the states that its writes replace. */
@@ -44,8 +41,8 @@ export interface CommitBasis {
   readonly preconditions: AssumedStates | undefined;
   /** Whether the transaction may have found an entry that `foundEntry` lacks. */
   readonly mayHaveFound?: ((key: Uint8Array) => boolean) | undefined;
-  /** An entry as the snapshot has it, if the transaction has read the entry and still has it. */
-  readonly foundEntry?: ((key: Uint8Array) => BytePair | undefined) | undefined;
+  /** An entry as the snapshot has it, by its `keyText`, if the transaction has read the entry and still has it. */
+  readonly foundEntry?: ((name: string) => BytePair | undefined) | undefined;
 }
 
 /** What a commit needs to keep the indexes of collections true. */

@@ -34,7 +34,7 @@ export type ReadChecker = 'nobody' | 'leader' | 'client';
 export function commitProtocolOf(
   { reservation, mutations, patches, restsOn }: CommitPlan,
   { checker, requests }: { readonly checker: ReadChecker; readonly requests: number },
-  { config, leaderTimestamps }: ClientDependencies,
+  { config, leaderTimestamps, timestamps }: ClientDependencies,
 ): CommitProtocol {
   const isChecked = checker !== 'nobody';
   const keyBytes = mutations.reduce((sum, { mutation }) => sum + mutation.key.length, 0);
@@ -48,5 +48,5 @@ export function commitProtocolOf(
   if (reservation !== undefined && isChecked) return protocol('nothing');
   if (checker === 'leader') return protocol('start');
   if (!(isAsync || mayCommitAtOnce) || restsOn === 'freshSnapshot') return protocol('start');
-  return protocol(leaderTimestamps.areOffered ? 'leaderTimestamp' : 'clientTimestamp');
+  return protocol(leaderTimestamps.areOffered && !timestamps.isAtHand ? 'leaderTimestamp' : 'clientTimestamp');
 }

@@ -2,14 +2,14 @@ import type { CallOptions } from '@flotilla/client';
 import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import { clusterKeyOf } from '@flotilla/txn-format';
+import { clusterKeyOf, packPatches } from '@flotilla/txn-format';
 import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
 import { HeartBeat } from './heart-beat.ts';
-import type { PatchBuffer } from './patch-buffer.ts';
-import type { Preconditions } from './preconditions.ts';
+import { inKeyOrder, type KeyTable, type Slot } from './key-table.ts';
+import { hasPatches } from './patch-buffer.ts';
+import { presumedStateOf } from './preconditions.ts';
 import type { CommitPlan, RoutableMutation } from './prewriter.ts';
 import { undo } from './undo.ts';
-import type { WriteBuffer } from './write-buffer.ts';
 
 /**
  * How far a transaction has come with its locks. A stage is entered again only by `reopen`.
@@ -23,7 +23,6 @@ type Stage = 'open' | 'prewritten' | 'givenUp';
 
 /** What a transaction's patches add to its mutations. See `PatchCommit`. */
 interface Patches {
-  readonly buffer: PatchBuffer;
   readonly schemaVersions: KeptSchemaVersions;
   seenAt(name: string): bigint | undefined;
 }
@@ -44,9 +43,8 @@ const noBytes = new Uint8Array(0);
  */
 export class HeldLocks {
   readonly #deps: ClientDependencies;
-  readonly #writes: WriteBuffer;
-  /** The keys that are locked for update, by their `keyText`. */
-  readonly #forUpdate = new Map<string, Uint8Array>();
+  readonly #table: KeyTable;
+  #hasKeysForUpdate = false;
   #start: bigint;
   /** The monotonic time at which the start timestamp was asked for. */
   #startMs: number;
@@ -58,11 +56,11 @@ export class HeldLocks {
   isSealed = false;
   readonly #run: AbortableRun;
 
-  constructor(start: bigint, startMs: number, writes: WriteBuffer, deps: ClientDependencies, run: AbortableRun) {
+  constructor(start: bigint, startMs: number, table: KeyTable, deps: ClientDependencies, run: AbortableRun) {
     this.#run = run;
     this.#start = start;
     this.#startMs = startMs;
-    this.#writes = writes;
+    this.#table = table;
     this.#deps = deps;
   }
 
@@ -80,7 +78,7 @@ export class HeldLocks {
 
   /** Whether a key is locked for update. */
   get hasKeysForUpdate(): boolean {
-    return this.#forUpdate.size > 0;
+    return this.#hasKeysForUpdate;
   }
 
   /** The locks that a prewrite may find of its own transaction. */
@@ -90,7 +88,7 @@ export class HeldLocks {
   }
 
   isLockedForUpdate(key: Uint8Array): boolean {
-    return this.#forUpdate.has(keyText(key));
+    return this.#table.find(keyText(key))?.lockedKey !== undefined;
   }
 
   /** The time to live of a lock that is made or renewed now. It counts from the start timestamp. */
@@ -110,26 +108,25 @@ export class HeldLocks {
   addForUpdate(key: Uint8Array): void {
     // A prewrite that did not know of the lock would leave it behind.
     assert(this.isOpen, 'keys are locked for update only before the prewrite', { stage: this.#stage });
-    this.#forUpdate.set(keyText(key), key);
+    this.#table.list(keyText(key)).lockedKey = key;
+    this.#hasKeysForUpdate = true;
     this.#primary ??= key;
   }
 
   /** Begins a prewrite, and returns its mutations in the order of their keys. Without a lock, the smallest key becomes the primary key. */
   beginPrewrite(
     schemaVersions: KeptSchemaVersions | undefined,
-    preconditions: Preconditions | undefined,
     patches: Patches | undefined,
   ): {
     primary: Uint8Array;
     mutations: RoutableMutation[];
   } {
     assert(this.#stage !== 'givenUp', 'no prewrite follows a rollback', { start: this.#start });
-    const names = this.#names(patches?.buffer.byKey.keys());
-    const mutations = names.map(
-      (name) =>
-        this.#patchOf(name, patches) ??
-        this.#mutationOf(name, schemaVersions?.get(name), preconditions?.fieldOf(name), patches?.seenAt(name)),
-    );
+    const slots = inKeyOrder(this.#table.listed((slot) => slot.write ?? slot.patches ?? slot.lockedKey));
+    const mutations = slots.map((slot): RoutableMutation => {
+      const mutation = mutationOf(slot, schemaVersions, patches);
+      return { mutation, clusterKey: clusterKeyOf(mutation.key) };
+    });
     const [first] = mutations;
     assert(first !== undefined, 'a commit has something to write', { start: this.#start });
     this.#stage = 'prewritten';
@@ -150,9 +147,10 @@ export class HeldLocks {
     this.#heartBeat = this.#primary = undefined;
   }
 
-  /** The keys that are written or locked for update, in ascending order. */
+  /** The keys that are put, deleted or locked for update, in ascending order. */
   keys(): Uint8Array[] {
-    return this.#names().map((name) => this.#keyOf(name));
+    const slots = this.#table.listed((slot) => slot.lockedKey ?? (slot.write && !hasPatches(slot)));
+    return inKeyOrder(slots).map(({ key }) => key);
   }
 
   /** Renews the primary key's lock until `stopRenewal`. */
@@ -200,45 +198,35 @@ export class HeldLocks {
     this.#stage = 'givenUp';
     if (primary === undefined || stage === 'givenUp') return;
     const isPrewritten = stage === 'prewritten';
-    const keys = isPrewritten ? (lockedKeys ?? this.keys()) : [...this.#forUpdate.values()];
+    const forUpdate = () => this.#table.listed(({ lockedKey }) => lockedKey).map(({ key }) => key);
+    const keys = isPrewritten ? (lockedKeys ?? this.keys()) : forUpdate();
     await undo({ start: this.#start, primary, keys, isPrewritten, hasConflict }, this.#deps);
   }
+}
 
-  #names(patched?: Iterable<string>): string[] {
-    const writes = this.#writes.byKey;
-    const names = [...writes.keys()];
-    for (const name of this.#forUpdate.keys()) if (!writes.has(name)) names.push(name);
-    for (const name of patched ?? []) if (!this.#forUpdate.has(name)) names.push(name);
-    return names.sort();
+function mutationOf(
+  slot: Slot,
+  schemaVersions: KeptSchemaVersions | undefined,
+  commit: Patches | undefined,
+): kvrpcpb.Mutation {
+  const { key, lockedKey, name, patches, write } = slot;
+  const pessimistic = lockedKey !== undefined;
+  if (patches !== undefined) {
+    assert(
+      commit !== undefined && write === undefined,
+      'the patches that are sent have no preview and follow no write',
+    );
+    const value = packPatches(patches.patches.map(({ encoded }) => encoded as Uint8Array));
+    const indexGeneration = commit.schemaVersions.get(name);
+    return kvrpcpb.Mutation.create({ op: Op.Patch, key, value, pessimistic, indexGeneration });
   }
-
-  #patchOf(name: string, patches: Patches | undefined): RoutableMutation | undefined {
-    const key = patches?.buffer.byKey.get(name)?.key;
-    if (patches === undefined || key === undefined) return undefined;
-    const value = patches.buffer.encodedFor(name);
-    const fields = { pessimistic: this.#forUpdate.has(name), indexGeneration: patches.schemaVersions.get(name) };
-    return {
-      mutation: kvrpcpb.Mutation.create({ op: Op.Patch, key, value, ...fields }),
-      clusterKey: clusterKeyOf(key),
-    };
-  }
-
-  #keyOf(name: string): Uint8Array {
-    return this.#writes.byKey.get(name)?.key ?? (this.#forUpdate.get(name) as Uint8Array);
-  }
-
-  #mutationOf(
-    name: string,
-    indexGeneration: bigint | undefined,
-    presumed: kvrpcpb.PresumedState | undefined,
-    seenAt: bigint | undefined,
-  ): RoutableMutation {
-    const write = this.#writes.byKey.get(name);
-    const key = write?.key ?? this.#keyOf(name);
-    const op = write === undefined ? Op.Lock : write.value === undefined ? Op.Del : Op.Put;
-    const value = write?.value ?? noBytes;
-    const pessimistic = this.#forUpdate.has(name);
-    const mutation = kvrpcpb.Mutation.create({ op, key, value, pessimistic, indexGeneration, presumed, seenAt });
-    return { mutation, clusterKey: clusterKeyOf(key) };
-  }
+  return kvrpcpb.Mutation.create({
+    op: write === undefined ? Op.Lock : write.value === undefined ? Op.Del : Op.Put,
+    key,
+    value: write?.value ?? noBytes,
+    pessimistic,
+    indexGeneration: schemaVersions?.get(name),
+    presumed: presumedStateOf(slot),
+    seenAt: commit?.seenAt(name),
+  });
 }

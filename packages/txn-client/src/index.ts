@@ -44,6 +44,7 @@ export {
 export type { Fence, FenceHolder } from './fences.ts';
 export { HeartBeats } from './heart-beats.ts';
 export { historyStart } from './history-start.ts';
+export { type BufferedWrite, checkWriteSize, KeyTable, tooManyWrites } from './key-table.ts';
 export { KeyTurn } from './key-turn.ts';
 export { LeaderTimestamps, type WriteId } from './leader-timestamps.ts';
 export { byTransaction, isBadLock, LockResolver, type Locks } from './lock-resolver.ts';
@@ -88,4 +89,3 @@ export {
 } from './transaction-error.ts';
 export type { Beginning } from './transaction-run.ts';
 export { collectVersions, type GarbageCollectionResult, prepareCollection } from './version-collector.ts';
-export { type BufferedWrite, checkWriteSize, tooManyWrites, WriteBuffer } from './write-buffer.ts';

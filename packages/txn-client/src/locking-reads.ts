@@ -3,10 +3,10 @@ import { checkMs, type LockOptions } from './begin-options.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { KeyLocker, type LockingTransaction } from './key-locker.ts';
+import { checkKeySize } from './key-table.ts';
 import { TransactionError } from './transaction-error.ts';
 import type { TransactionReads } from './transaction-reads.ts';
 import type { TransactionRun } from './transaction-run.ts';
-import { checkKeySize } from './write-buffer.ts';
 
 type Values = (Uint8Array | undefined)[];
 
@@ -57,7 +57,7 @@ export class LockingReads {
     try {
       const values = await locking;
       currentCall()?.noteExamined(values.filter((value) => value !== undefined).length);
-      return keys.map((key, at) => (run.writes.get(key) ?? { value: values[at] }).value);
+      return keys.map((key, at) => (run.table.get(key) ?? { value: values[at] }).value);
     } catch (error) {
       if (!(error instanceof TransactionError && error.code === 'lockTimeout')) throw error;
       // The closure may go on without these keys, and its next run must not wait in line for them.

@@ -1,10 +1,9 @@
 import { compareKeys, isReservedKey, isReservedRange } from '@flotilla/region';
 import { matcherOf } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
+import type { BufferedWrite, KeyTable, ReadNotes, ScanProgress } from './key-table.ts';
 import { withinRowLimits } from './pushdown-scans.ts';
 import type { ByteRange } from './range-scan.ts';
-import type { ReadNotes, ScanProgress } from './read-set.ts';
-import type { BufferedWrite, WriteBuffer } from './write-buffer.ts';
 
 /** Puts a reader's own writes in their places among the pages of a scan, and notes how far the caller has read. */
 export class MergedScan {
@@ -16,7 +15,7 @@ export class MergedScan {
   #write: BufferedWrite | undefined;
   #left: number;
 
-  constructor(range: ByteRange, limit: number, writes: WriteBuffer | undefined, reads: ReadNotes | undefined) {
+  constructor(range: ByteRange, limit: number, writes: KeyTable | undefined, reads: ReadNotes | undefined) {
     this.#progress = { range, last: undefined, isWhole: false };
     this.#isFollowed = reads !== undefined;
     reads?.addScan(this.#progress);
@@ -67,7 +66,7 @@ export class MergedScan {
 }
 
 /** The reader's own writes in a range. Only a scan of a collection sees those to collections. A value that fails `where` hides its key, as a deletion does. */
-function* visibleWrites(writes: WriteBuffer, range: ByteRange): Generator<BufferedWrite, undefined> {
+function* visibleWrites(writes: KeyTable, range: ByteRange): Generator<BufferedWrite, undefined> {
   const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
   const matches = range.where && matcherOf(range.where);
   for (const write of writes.within(range)) {

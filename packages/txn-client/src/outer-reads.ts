@@ -3,7 +3,8 @@
 // have, and the commit checks it like any other read.
 //
 // Invariant: an outer read never waits for the transaction, and never fails with it. It may be that of an unrelated caller.
-import type { ReadNotes, ReadSet } from './read-set.ts';
+import { keyOfText, keyText } from '@flotilla/region';
+import type { ReadNotes } from './key-table.ts';
 import type { ScanMarks } from './scan-marks.ts';
 
 /** Where one outer read, or one snapshot, notes what it reads. It has to be made before the read takes its timestamp. */
@@ -16,24 +17,24 @@ export class OuterReads {
   /** A key that was read too late for the check that has moved the transaction's snapshot, and too early for the check of the commit. */
   uncheckedKey: Uint8Array | undefined;
   readonly #marks: ScanMarks | undefined;
-  #noted: ReadSet | undefined;
+  #noted: ReadNotes | undefined;
   #moves = 0;
 
-  constructor(noted: ReadSet | undefined, marks: ScanMarks | undefined) {
+  constructor(noted: ReadNotes | undefined, marks: ScanMarks | undefined) {
     this.#noted = noted;
     this.#marks = marks;
   }
 
   begin(): OuterRead {
     const moves = this.#moves;
-    const notedFor = (key: Uint8Array): ReadSet | undefined => {
-      if (this.#noted !== undefined && moves !== this.#moves) this.uncheckedKey ??= key;
+    const notedFor = (name: string): ReadNotes | undefined => {
+      if (this.#noted !== undefined && moves !== this.#moves) this.uncheckedKey ??= keyOfText(name);
       return this.#noted;
     };
     return {
       marks: this.#marks,
-      addKey: (key) => notedFor(key)?.addKey(key),
-      addScan: (scan) => notedFor(scan.range.start)?.addScan(scan),
+      addKey: (name) => notedFor(name)?.addKey(name),
+      addScan: (scan) => notedFor(keyText(scan.range.start))?.addScan(scan),
     };
   }
 

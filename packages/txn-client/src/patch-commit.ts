@@ -1,5 +1,6 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { isIndexKey, keyText } from '@flotilla/region';
+import { clusterKeyOf } from '@flotilla/txn-format';
 import { batchLimitOf } from './batching.ts';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
@@ -7,16 +8,16 @@ import { liesIn } from './checked-reads.ts';
 import type { CommitBasis } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import { KeyLocker, type LockingTransaction, type TakeValue } from './key-locker.ts';
+import type { BufferedWrite } from './key-table.ts';
 import type { PatchBuffer } from './patch-buffer.ts';
 import { type PatchedKey, patchedValue } from './patched-key.ts';
 import { readInParts } from './read-in-parts.ts';
 import { ReadSet } from './read-set.ts';
-import { type PlacedKey, routable } from './region-requests.ts';
+import type { Routable } from './region-requests.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 import type { TransactionReads } from './transaction-reads.ts';
 import type { TransactionRun } from './transaction-run.ts';
-import type { BufferedWrite } from './write-buffer.ts';
 
 /** A reservation that keeps a patched key for longer may be one whose transaction waits for a lock of this one. */
 const reservationPatienceMs = 1_000;
@@ -32,7 +33,7 @@ const maxKeptBytes = 16 * 1024 * 1024;
  * | a schema or a codec has to run, or the patches are large  | the client, under locks                                                  |
  * | the commit needs several requests, with its checked reads | the client, under locks                                                  |
  * | the rows of a patched entry may lie in another region     | the client, under locks                                                  |
- * | otherwise                                                 | the leader, in a step that it shares with others who patch the same keys |
+ * | otherwise                                                 | the leader, in a round that it shares with others who patch the same keys|
  *
  * The client locks the keys in their order and takes their newest values. So transactions that only patch a key wait for each other, and
  * never in a circle.
@@ -48,7 +49,7 @@ export class PatchCommit {
   /** The values that the locked keys had, up to `maxKeptBytes`. */
   readonly #locked = new Map<string, BytePair | undefined>();
   /** The places in indexes that were read after the locks, and so later than the transaction's snapshot. */
-  readonly #places = new ReadSet();
+  readonly #places: Uint8Array[] = [];
   /** Once the keys are locked: a timestamp after their newest commits, and the keys that the caller has written. */
   #applied: { readonly at: bigint; readonly written: ReadonlySet<string> } | undefined;
 
@@ -62,25 +63,25 @@ export class PatchCommit {
   async prepare(time: CallTime): Promise<void> {
     const { buffer } = this;
     if (buffer.overwritten.length > 0) await this.#checkOverwritten(time);
-    if (buffer.byKey.size === 0 || (await this.#fitsLeader(time))) return;
+    if (buffer.size === 0 || (await this.#fitsLeader(time))) return;
     this.schemaVersions.clear();
     await this.#applyUnderLocks(time);
   }
 
   /** Whether the leader is to apply patches. */
   get areSent(): boolean {
-    return this.buffer.byKey.size > 0;
+    return this.buffer.size > 0;
   }
 
   /** The error for a leader's refusal of a patch. */
   errorOf(refusal: kvrpcpb.PatchRefusal): TransactionError | undefined {
-    return this.buffer.byKey.get(keyText(refusal.key))?.patches[0]?.errorOf(refusal);
+    return this.buffer.of(keyText(refusal.key))?.patches[0]?.errorOf(refusal);
   }
 
   /** Whether the transaction waits for whoever has this key, in the place of giving way. */
   waitsAt(key: Uint8Array): boolean {
     const name = keyText(key);
-    return this.buffer.byKey.has(name) || this.seenAt(name) !== undefined;
+    return this.buffer.of(name) !== undefined || this.seenAt(name) !== undefined;
   }
 
   /** For a row that was worked out under the locks: the timestamp at which it was read. Earlier patches may have written it since the start. */
@@ -94,7 +95,7 @@ export class PatchCommit {
     const now = new SnapshotReader(this.#applied.at, this.#run.deps).passing(this.#run.locks);
     const getPairs = async (keys: readonly Uint8Array[], timeOfPart: () => CallTime) => {
       const others = keys.filter((key) => !this.#locked.has(keyText(key)));
-      for (const key of others) if (isIndexKey(key)) this.#places.addKey(key);
+      for (const key of others) if (isIndexKey(key)) this.#places.push(key);
       const found = others.length === 0 ? [] : await now.getPairs(others, timeOfPart);
       let next = 0;
       return keys.map(keyText).map((name) => (this.#locked.has(name) ? this.#locked.get(name) : found[next++]));
@@ -123,20 +124,21 @@ export class PatchCommit {
   }
 
   async #fitsLeader(time: CallTime): Promise<boolean> {
-    const { deps, locks, writes } = this.#run;
+    const { deps, table } = this.#run;
     const { config, indexes, requests } = deps;
     if (this.needsLocks || !config.onePhaseCommit || !this.buffer.areSendable) return false;
-    const keys = [...this.buffer.byKey.values(), ...locks.keys().map((key) => ({ key }))].map(routable);
-    const sizeOf = ({ key }: { readonly key: Uint8Array }): number =>
-      key.length + (writes.get(key)?.value?.length ?? 0);
+    const keys = table
+      .listed((slot) => slot.write ?? slot.patches ?? slot.lockedKey)
+      .map(({ key, write }) => ({ clusterKey: clusterKeyOf(key), bytes: key.length + (write?.value?.length ?? 0) }));
+    const sizeOf = ({ bytes }: { readonly bytes: number }): number => bytes;
     if ((await requests.batchByRegion(keys, sizeOf, time, batchLimitOf(keys))).length > 1) return false;
     const { checked } = this.#reads;
-    const region = checked && requests.knownRegionOf((keys[0] as PlacedKey).clusterKey);
+    const region = checked && requests.knownRegionOf((keys[0] as Routable).clusterKey);
     if (checked !== undefined && (region === undefined || !liesIn(this.#reads.forLeader(checked), region)))
       return false;
     this.schemaVersions.clear();
-    for (const { key, name } of this.buffer.byKey.values()) {
-      const schemaVersion = indexes.versionForPatch?.(key, writes);
+    for (const { key, name } of this.buffer.keys()) {
+      const schemaVersion = indexes.versionForPatch?.(key, table);
       if (schemaVersion === undefined) return false;
       if (schemaVersion > 0n) this.schemaVersions.set(name, schemaVersion);
     }
@@ -144,8 +146,8 @@ export class PatchCommit {
   }
 
   async #applyUnderLocks(time: CallTime): Promise<void> {
-    const { deps, locks, writes } = this.#run;
-    const patched = [...this.buffer.byKey.keys()].sort().map((name) => this.buffer.byKey.get(name) as PatchedKey);
+    const { deps, locks, table } = this.#run;
+    const patched = this.buffer.keys().sort((one, other) => (one.name < other.name ? -1 : 1));
     // The writes change only once all keys are locked, since the commit may be tried again.
     const made: Required<BufferedWrite>[] = [];
     let [madeBytes, foundBytes] = [0, 0];
@@ -153,7 +155,7 @@ export class PatchCommit {
       const name = keyText(key);
       const value = await this.#patched(found, name, time);
       madeBytes += key.length + (value?.length ?? 0);
-      writes.checkRoom(made.push({ key, name, value }), madeBytes);
+      table.checkRoom(made.push({ key, name, value }), madeBytes);
       foundBytes += found?.length ?? 0;
       if (found === undefined || foundBytes <= maxKeptBytes) this.#locked.set(name, found && { key, value: found });
     };
@@ -161,7 +163,7 @@ export class PatchCommit {
     // The commit's own timestamp has to lie after the newest commits, one of which may be a tick ahead of the scheduler.
     const at = await time.timestamp(deps.timestamps);
     if (at < newest) throw lostTo((patched[0] as PatchedKey).key, newest);
-    for (const { key, name, value } of made) writes.set(key, value, name);
+    for (const { key, name, value } of made) table.set(key, value, name);
     this.buffer.clear();
     locks.isSealed = true;
     this.#applied = { at, written: new Set(locks.keys().map(keyText)) };
@@ -169,7 +171,7 @@ export class PatchCommit {
 
   async #patched(found: Uint8Array | undefined, name: string, time: CallTime): Promise<Uint8Array | undefined> {
     try {
-      return await patchedValue(found, this.buffer.byKey.get(name) as PatchedKey, true);
+      return await patchedValue(found, this.buffer.of(name) as PatchedKey, true);
     } catch (refusal) {
       await this.#throwIfLost(await time.timestamp(this.#run.deps.timestamps), time);
       throw refusal;
@@ -211,10 +213,9 @@ export class PatchCommit {
 
   /** A transaction that has lost runs again, and may then not even try the patch that is refused. */
   async #throwIfLost(now: bigint, time: CallTime): Promise<void> {
-    const { deps, writes } = this.#run;
-    const written = new ReadSet();
-    for (const { key } of writes.byKey.values()) if (!this.#run.locks.isLockedForUpdate(key)) written.addKey(key);
-    const places = this.#reads.usedView === undefined ? undefined : this.#places;
+    const { deps, table } = this.#run;
+    const written = new ReadSet(table.listed(({ lockedKey, write }) => write && !lockedKey).map(({ key }) => key));
+    const places = this.#reads.usedView === undefined ? undefined : new ReadSet(this.#places);
     try {
       for (const keys of [written, this.#reads.checked, places])
         await keys?.validateFor(this.#reads.validator(now), deps, time);

@@ -24,6 +24,10 @@ export interface PatchedKey {
   /** The key's `keyText`. */
   readonly name: string;
   readonly patches: KeyPatch[];
+  /** Whether they are applied to the transaction's own put or deletion, and not to the key's newest value. */
+  readonly followsWrite: boolean;
+  /** How many of them the key's preview has; 0 without a preview. */
+  previewed: number;
   /** The numbers of patches after which the transaction has read the key. */
   readAfter?: Set<number>;
 }

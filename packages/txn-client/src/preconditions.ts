@@ -8,6 +8,7 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import type { BytePair } from './byte-pair.ts';
 import type { AssumedStates, ClientDependencies } from './client-dependencies.ts';
+import type { KeyTable, Slot } from './key-table.ts';
 import type { ReadFloor } from './nearby/read-floor.ts';
 import type { Pages } from './range-scan.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
@@ -23,45 +24,42 @@ export class PreconditionError extends TransactionError {
   }
 }
 
-/** The states that one transaction assumes, by the `keyText` of their keys. */
+/** The states that one transaction assumes. They lie in the slots of its table. */
 export class Preconditions implements AssumedStates {
-  readonly #states = new Map<string, { readonly pair: BytePair | undefined }>();
+  size = 0;
+  readonly #table: KeyTable;
 
-  get size(): number {
-    return this.#states.size;
+  constructor(table: KeyTable) {
+    this.#table = table;
   }
 
   add(key: Uint8Array, pair: BytePair | undefined, name = keyText(key)): void {
-    this.#states.set(name, { pair });
+    const slot = this.#table.list(name);
+    if (slot.presumed === undefined) this.size += 1;
+    slot.presumed = { pair };
   }
 
-  get(key: Uint8Array): { readonly pair: BytePair | undefined } | undefined {
-    return this.#states.size === 0 ? undefined : this.#states.get(keyText(key));
+  get(name: string): Slot['presumed'] {
+    return this.#table.find(name)?.presumed;
   }
 
   /** Notes the assumed versions, once a commit has shown that they were stored. */
   noteHeld(floor: ReadFloor): void {
-    for (const { pair } of this.#states.values()) if (pair?.commitTs) floor.noteEntry(pair.key, pair.commitTs);
+    for (const { presumed } of this.#table.listed(({ presumed }) => presumed))
+      if (presumed?.pair?.commitTs) floor.noteEntry(presumed.pair.key, presumed.pair.commitTs);
   }
 
-  /** Whether a prewrite of these writes would check every precondition. */
-  areAmong(writes: ReadonlyMap<string, unknown>): boolean {
-    for (const name of this.#states.keys()) if (!writes.has(name)) return false;
-    return true;
+  /** Whether a prewrite would check every precondition. */
+  get areWritten(): boolean {
+    return this.#table.listed(({ presumed, write }) => presumed && !write).length === 0;
   }
+}
 
-  /** The field of a key's mutation. */
-  fieldOf(name: string): kvrpcpb.PresumedState | undefined {
-    const state = this.#states.get(name);
-    if (state === undefined) return undefined;
-    const { pair } = state;
-    if (pair === undefined) return absent;
-    return kvrpcpb.PresumedState.create(pair.commitTs ? { commitTs: pair.commitTs } : { value: pair.value });
-  }
-
-  clear(): void {
-    this.#states.clear();
-  }
+/** The precondition of a key's mutation. */
+export function presumedStateOf({ presumed }: Slot): kvrpcpb.PresumedState | undefined {
+  const pair = presumed?.pair;
+  if (pair === undefined) return presumed && absent;
+  return kvrpcpb.PresumedState.create(pair.commitTs ? { commitTs: pair.commitTs } : { value: pair.value });
 }
 
 const absent = kvrpcpb.PresumedState.create();
@@ -77,7 +75,7 @@ export class PreconditionReader extends SnapshotReader {
 
   override async getPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
     return keys.map((key) => {
-      const state = this.#preconditions.get(key);
+      const state = this.#preconditions.get(keyText(key));
       if (state === undefined) throw new PreconditionError();
       return state.pair;
     });

@@ -1,30 +1,15 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, isReservedRange, keyText, successorOf } from '@flotilla/region';
-import { runBounded, unpooled } from '@flotilla/runtime';
+import { compareKeys, isReservedRange, successorOf } from '@flotilla/region';
+import { runBounded } from '@flotilla/runtime';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
+import { inKeyOrder, type KeyTable, type ScanProgress } from './key-table.ts';
 import { refusalOf } from './prewriter.ts';
-import type { ByteRange } from './range-scan.ts';
 import { type PlacedKey, routable, without } from './region-requests.ts';
 import type { ReadRange } from './reserved-keys.ts';
 import { eachBatch } from './side-by-side.ts';
-import { pooledKeys } from './write-buffer.ts';
-
-/** How far a scan has come. The scan keeps this up to date, since a caller may commit without ending the scan. */
-export interface ScanProgress {
-  readonly range: ByteRange;
-  /** The last key that the caller was given. */
-  last: Uint8Array | undefined;
-  isWhole: boolean;
-}
-
-/** Takes note of what a reader reads. */
-export interface ReadNotes {
-  addKey(key: Uint8Array): unknown;
-  addScan(scan: ScanProgress): void;
-}
 
 /** A transaction that checks its reads. */
 export interface Validator {
@@ -53,61 +38,30 @@ const maxLongRangesUnderWay = 4;
 const { Transactions } = flotillapb;
 
 /** Keys and ranges that a transaction has read, and the check that they are unchanged. */
-export class ReadSet implements ReadNotes {
-  /** By `keyText`. */
-  readonly #keys = new Map<string, { readonly key: Uint8Array; isOverwritten: boolean }>();
-  readonly #scans: ScanProgress[] = [];
+export class ReadSet {
+  readonly keys: readonly Uint8Array[];
+  readonly #scans: readonly ScanProgress[];
 
-  addKey(key: Uint8Array): this {
-    this.#keys.set(keyText(key), { key: this.#keys.size < pooledKeys ? key : unpooled(key), isOverwritten: false });
-    return this;
+  constructor(keys: readonly Uint8Array[], scans: readonly ScanProgress[] = []) {
+    this.keys = keys;
+    this.#scans = [...scans];
   }
 
-  /** Takes in that the transaction puts or deletes the key with this `keyText`. */
-  noteOverwritten(name: string): void {
-    const read = this.#keys.get(name);
-    if (read !== undefined) read.isOverwritten = true;
-  }
-
-  /** A copy without the keys that were overwritten. */
-  withoutOverwritten(): ReadSet {
-    const rest = new ReadSet();
-    for (const [name, read] of this.#keys) if (!read.isOverwritten) rest.#keys.set(name, read);
-    for (const scan of this.#scans) rest.#scans.push(scan);
-    return rest;
-  }
-
-  /** Those of some keys of collections, given by their `keyText`, that were read, alone or as part of a range. */
-  among(keys: ReadonlyMap<string, Uint8Array>): ReadSet {
-    const found = new ReadSet();
+  /** The patched keys of a table that were read, alone or as part of a range. */
+  static patchedIn(table: KeyTable): Uint8Array[] {
     // A scan of transactional keys jumps over those of collections.
-    const ranges = this.ranges
+    const ranges = new ReadSet([], table.scans).ranges
       .flatMap(({ end = noKey, start }) => (isReservedRange(start, end) ? { start, end } : []))
       .sort((one, other) => compareKeys(other.start, one.start));
     /** The furthest end of the ranges that begin at or before the present key. */
     let reach: Uint8Array = noKey;
-    for (const name of [...keys.keys()].sort()) {
-      const key = keys.get(name) as Uint8Array;
+    return inKeyOrder(table.listed(({ isPatched }) => isPatched)).flatMap(({ key, read }) => {
       for (let next = ranges.at(-1); next !== undefined && compareKeys(next.start, key) <= 0; next = ranges.at(-1)) {
         ranges.pop();
         if (compareKeys(next.end, reach) > 0) reach = next.end;
       }
-      if (this.#keys.has(name) || compareKeys(key, reach) < 0) found.addKey(key);
-    }
-    return found;
-  }
-
-  addScan(scan: ScanProgress): void {
-    this.#scans.push(scan);
-  }
-
-  /** Grows with each further key and scan. */
-  get size(): number {
-    return this.#keys.size + this.#scans.length;
-  }
-
-  get keys(): Uint8Array[] {
-    return [...this.#keys.values()].map(({ key }) => key);
+      return read !== 'no' || compareKeys(key, reach) < 0 ? [key] : [];
+    });
   }
 
   /** The ranges as far as they were read. */
@@ -145,7 +99,7 @@ export class ReadSet implements ReadNotes {
       else throw lostTo(key, other);
       return false;
     };
-    const keys = [...this.#keys.values()].map(routable);
+    const keys = this.keys.map((key) => routable({ key }));
     const groups = await deps.requests.batchByRegion(keys, ({ key }) => key.length, time);
     const base = { startVersion: start, version: commit, claimId };
     const checkKeys = async (group: readonly PlacedKey[]): Promise<void> => {

@@ -15,17 +15,16 @@ import type { CallTime } from './call-time.ts';
 import { checkedIterable, type Many } from './checked-iterable.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
+import { checkKeySize, type KeyTable, type ReadNotes } from './key-table.ts';
 import { MergedScan } from './merged-scan.ts';
 import { optionCheck } from './option-check.ts';
 import { withinRowLimits } from './pushdown-scans.ts';
 import type { ByteRange } from './range-scan.ts';
 import type { PairAhead } from './read-memory.ts';
-import type { ReadNotes } from './read-set.ts';
 import { addPairs, addRange, countLasting, matchingPairs } from './row-reads.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 import type { SnapshotUse } from './snapshot-use.ts';
 import { TransactionError } from './transaction-error.ts';
-import { checkKeySize, type WriteBuffer } from './write-buffer.ts';
 
 /** A key with its value. */
 export interface Pair<Data> {
@@ -62,8 +61,8 @@ export interface ViewOptions {
   readonly config: TransactionConfig;
   /** Begins the time of a call. */
   readonly time: () => CallTime;
-  /** The reader's own writes, which it sees. */
-  readonly writes?: WriteBuffer | undefined;
+  /** A transaction's table. The reader sees its writes, and adds the entries that it finds. */
+  readonly writes?: KeyTable | undefined;
   /** Takes note of what is read. */
   readonly reads?: ReadNotes | undefined;
   /** Holds the versions of a snapshot. Those of a transaction are held until it ends. */
@@ -111,7 +110,6 @@ export class ViewReader<Data> implements ReadView<Data> {
     this.#reader = reader;
     this.#codec = codec;
     this.#options = options;
-    reader.memory.keepsFound = options.writes !== undefined;
   }
 
   /** As `SnapshotReader.inSlices`. */
@@ -267,28 +265,24 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   /** Reads a later snapshot from now on. All that was read, and the ranges of the scans under way, have to be the same in both. */
   moveTo(reader: SnapshotReader): void {
-    reader.memory.inherit(this.#reader.memory);
+    const { hasFoundOthers, marks } = this.#reader.memory;
+    Object.assign(reader.memory, { hasFoundOthers, marks });
     this.#reader = reader;
   }
 
   /** The reader's own writes; a snapshot has none. */
-  get ownWrites(): WriteBuffer | undefined {
+  get ownWrites(): KeyTable | undefined {
     return this.#options.writes;
   }
 
-  /** An entry as the snapshot has it, if this reader has read the entry and still has it. */
-  foundEntry(key: Uint8Array): BytePair | undefined {
-    return this.#reader.memory.found(key);
-  }
-
-  /** Keeps an entry of the snapshot that an ascending scan has found and the transaction replaces, so that the commit need not read the entry again. */
+  /** Keeps an entry of the snapshot that a scan has found and the transaction replaces, so that the commit need not read the entry again. */
   keepFound(pair: BytePair): void {
-    this.#reader.memory.addReplaced(pair);
+    this.#options.writes?.addFound(keyText(pair.key), pair, true);
   }
 
-  /** Whether this reader has found entries that `foundEntry` lacks. */
+  /** Whether this reader has found entries that the table lacks. */
   get hasFoundOthers(): boolean {
-    return this.#reader.memory.hasFoundOthers;
+    return this.#reader.memory.hasFoundOthers || this.#options.writes?.hasFoundOthers === true;
   }
 
   /** Reads keys as they are stored. The reader's own writes count as they are at the call. */
@@ -298,26 +292,33 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   /** As `readPairs`, but resolves with what `resultOf` makes of the pairs, which saves the caller a promise. What that throws may be thrown at once. */
   readFor<Result>(keys: readonly Uint8Array[], resultOf: (pairs: (BytePair | undefined)[]) => Result): Promise<Result> {
-    const { guard, handOver, time } = this.#options;
-    const known = keys.map((key) => this.#knownOf(key));
-    if (known.every(isAtHand)) return Promise.resolve(resultOf(known));
+    const { guard, handOver, time, writes } = this.#options;
+    const names = keys.map(keyText);
+    const finish = (pairs: (BytePair | undefined)[]): Result => {
+      // Only an entry of the snapshot has a commit timestamp.
+      for (let at = 0; writes !== undefined && at < pairs.length; at += 1)
+        if (pairs[at]?.commitTs) writes.addFound(names[at] as string, pairs[at] as BytePair);
+      return resultOf(pairs);
+    };
+    const known = keys.map((key, at) => this.#knownOf(key, names[at]));
+    if (known.every(isAtHand)) return Promise.resolve(finish(known));
     const unread = known.every(isUnread) ? keys : keys.filter((_, at) => known[at] === 'unread');
     let place = -1;
     for (const pair of unread.length === 0 ? [] : this.#reader.pairsAtOnce(unread, time)) {
       place = known.indexOf('unread', place + 1);
       known[place] = pair;
     }
-    if (known.every(isAtHand)) return handOver?.(resultOf(known)) ?? Promise.resolve(resultOf(known));
+    if (known.every(isAtHand)) return handOver === undefined ? Promise.resolve(finish(known)) : handOver(finish(known));
     const isAllUnread = known.every(isUnread);
-    return guard(() => (isAllUnread ? this.#fetch(keys) : this.#fetchRest(keys, known))).then(resultOf);
+    return guard(() => (isAllUnread ? this.#fetch(keys) : this.#fetchRest(keys, known))).then(finish);
   }
 
-  #knownOf(key: Uint8Array): Known {
+  #knownOf(key: Uint8Array, name = keyText(key)): Known {
     const { reads, writes } = this.#options;
-    const own = writes?.get(key);
+    const own = writes?.writeOf(name);
     if (own !== undefined) return own.value && { key, value: own.value };
-    reads?.addKey(key);
-    return this.#reader.memory.takeAhead(key) ?? 'unread';
+    reads?.addKey(name);
+    return this.#reader.memory.takeAhead(name) ?? 'unread';
   }
 
   #fetch(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {

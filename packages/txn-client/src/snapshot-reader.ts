@@ -188,9 +188,7 @@ export class SnapshotReader {
     this.#keepFollowed(answer);
     if (answer.notFound) return undefined;
     currentCall()?.noteExamined(1);
-    const pair = { key, value: answer.value, commitTs: answer.commitTs, startTs: answer.startTs };
-    this.memory.addFound(pair);
-    return pair;
+    return { key, value: answer.value, commitTs: answer.commitTs, startTs: answer.startTs };
   }
 
   #allPastLocks(keys: readonly Uint8Array[], answers: readonly kvrpcpb.GetResponse[], time: CallTime) {

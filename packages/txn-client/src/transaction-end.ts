@@ -167,7 +167,7 @@ export class TransactionEnd {
   /** Awaits the caller's writes, and adds the fences. Ends the transaction if a value is refused or a fence is higher. */
   async #completeWrites(time: CallTime): Promise<void> {
     const run = this.#run;
-    const { locks, open, writes } = run;
+    const { locks, open } = run;
     try {
       for (const step of this.#lastSteps ?? []) {
         await step();
@@ -175,7 +175,7 @@ export class TransactionEnd {
       }
       if (open.writing !== undefined) await open.writing;
       // A key that is not written has no mutation that could carry its precondition, and a fence is read in a snapshot.
-      const isUnchecked = this.#reads.preconditions?.areAmong(writes.byKey) === false;
+      const isUnchecked = this.#reads.preconditions?.areWritten === false;
       if (isUnchecked || (!run.hasSnapshot && this.fences.length > 0)) throw new PreconditionError();
       run.patches.dropPreviews();
       for (const fence of locks.isOpen ? this.fences : []) await this.#raise(fence, time);
@@ -189,7 +189,7 @@ export class TransactionEnd {
   /** Prepares the patches, and adds the rows of indexes. */
   async #deriveWrites(time: CallTime): Promise<void> {
     const run = this.#run;
-    const { deps, locks, writes } = run;
+    const { deps, locks, table } = run;
     const rows = this.#rows;
     if (run.patches.followWrite()) await run.patches.applyToWrites();
     if (!run.patches.isEmpty) {
@@ -197,7 +197,7 @@ export class TransactionEnd {
       await this.#patches.prepare(time);
     }
     const basis = () => (this.#patches ?? this.#reads).basis();
-    const adding = (locks.isOpen || rows.areMissing) && deps.indexes.addRows(writes, basis, time);
+    const adding = (locks.isOpen || rows.areMissing) && deps.indexes.addRows(table, basis, time);
     try {
       if (adding) rows.schemaVersions = await adding;
     } catch (refusal) {
@@ -208,11 +208,11 @@ export class TransactionEnd {
   }
 
   async #raise(fence: Fence, time: CallTime): Promise<void> {
-    const { deps, locks, writes } = this.#run;
+    const { deps, locks, table } = this.#run;
     // Without writes nothing is checked at the commit, so the fence is read as it is now.
     const version = this.#run.hasWrites ? locks.start : await time.timestamp(deps.timestamps);
     const raised = fence.raise(await new SnapshotReader(version, deps).get(fence.key, time));
-    if (raised !== undefined) writes.set(fence.key, raised);
+    if (raised !== undefined) table.set(fence.key, raised);
     // The holder's transactions only read the fence, so that they do not conflict with each other.
     else this.#reads.checkFence(fence.key);
   }
@@ -235,11 +235,7 @@ export class TransactionEnd {
     if (taken !== undefined) throw lostTo(taken);
     // A transaction without writes needs no validation: it is serialized at its snapshot.
     const checked = run.hasWrites ? this.#reads.checked : undefined;
-    const { mutations, primary } = locks.beginPrewrite(
-      this.#rows.schemaVersions,
-      this.#reads.preconditions,
-      this.#patches,
-    );
+    const { mutations, primary } = locks.beginPrewrite(this.#rows.schemaVersions, this.#patches);
     const needsClient = this.#rows.areLate || this.fences.some(({ confirm }) => confirm !== undefined);
     const validate = async (commit: bigint, step: CallTime): Promise<void> => {
       await checked?.validateFor(this.#reads.validator(commit), deps, step);
@@ -265,22 +261,23 @@ export class TransactionEnd {
 
   /** The first written key that another transaction of this client has to itself. */
   #firstReservedKey(): Uint8Array | undefined {
-    const { begin, deps, writes } = this.#run;
+    const { begin, deps, table } = this.#run;
     const queue = deps.resolver.reservations;
     if (queue.size === 0 || begin.reservation?.hasOvertaken || !this.#run.hasTimeToGiveWay) return undefined;
     const isOther = ({ owner }: { readonly owner: number }): boolean => owner !== begin.reservation?.id;
-    for (const [name, { key }] of writes.byKey) if (queue.holdersOf(name).some(isOther)) return key;
-    return undefined;
+    return table.writes().find(({ name }) => queue.holdersOf(name).some(isOther))?.key;
   }
 
   #committed(commit: bigint): void {
-    const { deps, hasWrites, locks, patches, writes } = this.#run;
+    const { deps, hasWrites, locks, table } = this.#run;
     locks.stopRenewal();
     if (hasWrites) {
       const { floor } = deps.nearby.session;
       this.#reads.preconditions?.noteHeld(floor);
-      floor.noteWrite(writes.byKey.values(), commit);
-      if (patches.byKey.size > 0) floor.noteWrite(patches.byKey.values(), commit);
+      floor.noteWrite(
+        table.listed(({ patches, write }) => write ?? patches),
+        commit,
+      );
     }
     this.#run.enter({ type: 'committed', start: locks.start, commit });
   }

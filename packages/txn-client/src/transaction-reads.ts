@@ -4,6 +4,7 @@ import { checkedReadsOf } from './checked-reads.ts';
 import type { CommitBasis } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import type { DataCodec } from './data-codec.ts';
+import type { KeyTable } from './key-table.ts';
 import { type OuterRead, OuterReads } from './outer-reads.ts';
 import { PreconditionReader, Preconditions } from './preconditions.ts';
 import type { CommitPlan } from './prewriter.ts';
@@ -39,10 +40,8 @@ export class TransactionReads<Data> {
   readonly #run: TransactionRun;
   readonly #codec: DataCodec<Data>;
   readonly #isSerializable: boolean;
-  /** All reads. A transaction of the library keeps them only under a reservation, where its snapshot may have to catch up with a lock. */
-  readonly #noted: ReadSet | undefined;
-  /** Under snapshot isolation, the keys that were patched, by their `keyText`. */
-  #patched: Map<string, Uint8Array> | undefined;
+  /** The table, if it notes reads. That of a library's transaction does only under a reservation, where the snapshot may have to catch up with a lock. */
+  readonly #noted: KeyTable | undefined;
   readonly #fences: Uint8Array[] = [];
   /** Made at the first read of a serializable transaction. */
   #marks: ScanMarks | undefined;
@@ -61,7 +60,7 @@ export class TransactionReads<Data> {
     this.mayAssume = run.begin.mayAssume === true;
     const { reservation, isOfLibrary = false } = run.begin;
     this.#isSerializable = !isOfLibrary && run.options.isolation !== 'snapshot';
-    this.#noted = isOfLibrary && reservation === undefined ? undefined : new ReadSet();
+    this.#noted = isOfLibrary && reservation === undefined ? undefined : run.table;
   }
 
   /**
@@ -81,9 +80,9 @@ export class TransactionReads<Data> {
     return this.#caughtUpTo === undefined && this.#cutOfLongScans() === undefined ? checkedReadsOf(checked) : undefined;
   }
 
-  /** The reads that the run after this one reservations. */
+  /** The reads that the next run reserves. */
   get reserved(): ReadSet | undefined {
-    return this.#hasFailedToCatchUp ? this.#noted : this.#toCheck();
+    return this.#hasFailedToCatchUp ? this.#all() : this.#toCheck();
   }
 
   /** Has the commit check that a fence is unchanged. */
@@ -108,31 +107,22 @@ export class TransactionReads<Data> {
     return this.#marks;
   }
 
-  /** Takes in that the caller has put or deleted the key with this `keyText`. */
-  noteWritten(name: string): void {
-    this.#noted?.noteOverwritten(name);
-    this.#patched?.delete(name);
-  }
-
-  /** Takes in a patch that the commit will apply to the key's newest value. */
-  notePatched(key: Uint8Array, name: string): void {
-    if (this.#isSerializable) return;
-    this.#patched ??= new Map();
-    this.#patched.set(name, key);
-  }
-
   #cutOfLongScans(): Validator['cut'] {
     const marks = this.#marks;
     const rows = pagesPerCheck * this.#run.deps.config.scanPagePairs;
     return marks !== undefined && marks.rows > rows ? (ranges) => marks.cut(ranges, rows) : undefined;
   }
 
+  #all(): ReadSet | undefined {
+    return this.#noted && new ReadSet(this.#noted.readKeys(true), this.#noted.scans);
+  }
+
   #toCheck(): ReadSet | undefined {
-    let reads = this.#isSerializable
-      ? this.#noted?.withoutOverwritten()
-      : this.#patched && this.#noted?.among(this.#patched);
-    for (const key of this.#fences) reads = (reads ?? new ReadSet()).addKey(key);
-    return reads?.size ? reads : undefined;
+    const table = this.#noted;
+    const keys = table === undefined ? [] : this.#isSerializable ? table.readKeys(false) : ReadSet.patchedIn(table);
+    const scans = this.#isSerializable ? table?.scans : undefined;
+    keys.push(...this.#fences);
+    return keys.length > 0 || scans?.length ? new ReadSet(keys, scans) : undefined;
   }
 
   /** The view, if the transaction has used its snapshot. */
@@ -165,7 +155,7 @@ export class TransactionReads<Data> {
   }
 
   ensurePreconditions(): Preconditions {
-    this.preconditions ??= new Preconditions();
+    this.preconditions ??= new Preconditions(this.#run.table);
     return this.preconditions;
   }
 
@@ -181,7 +171,7 @@ export class TransactionReads<Data> {
       reader: this.snapshotReader(),
       preconditions: mayAssume ? this.ensurePreconditions() : undefined,
       mayHaveFound: () => this.#view?.hasFoundOthers === true,
-      foundEntry: (key) => this.#view?.foundEntry(key),
+      foundEntry: (name) => this.#run.table.find(name)?.found,
     };
   }
 
@@ -216,9 +206,9 @@ export class TransactionReads<Data> {
     const noted = this.#noted;
     try {
       const now = await time.timestamp(deps.timestamps);
-      const size = noted?.size;
-      await noted?.validateFor({ ...this.validator(now), isMidway: true }, deps, time);
-      const isChecked = noted === undefined ? this.#view === undefined : noted.size === size;
+      const count = noted?.readCount;
+      await this.#all()?.validateFor({ ...this.validator(now), isMidway: true }, deps, time);
+      const isChecked = noted === undefined ? this.#view === undefined : noted.readCount === count;
       if (!isChecked || now < newest) throw lostTo(key, newest);
       this.#caughtUpTo = now;
       this.#outer?.noteMove();
@@ -253,7 +243,7 @@ export class TransactionReads<Data> {
     return new ViewReader(reader, this.#codec, {
       config: run.deps.config,
       time: () => run.time(),
-      writes: run.writes,
+      writes: run.table,
       reads: this.#noted ?? outerRead,
       handOver: (result) => run.open.handOver(run.deps.runtime.timers, result),
       guard: (read) => {

@@ -3,6 +3,7 @@ import { CallTime } from './call-time.ts';
 import type { ClientDependencies, Reader } from './client-dependencies.ts';
 import { abortedByOperator } from './contention-errors.ts';
 import { HeldLocks } from './held-locks.ts';
+import { KeyTable } from './key-table.ts';
 import { OpenCalls } from './open-calls.ts';
 import type { OuterRead } from './outer-reads.ts';
 import { PatchBuffer } from './patch-buffer.ts';
@@ -10,7 +11,6 @@ import type { Reservation } from './reservation.ts';
 import { reserveMs } from './reservation-wait.ts';
 import { TransactionError } from './transaction-error.ts';
 import { assertTransition, hasEnded, type TransactionState } from './transaction-state.ts';
-import { WriteBuffer } from './write-buffer.ts';
 
 /** The states from which a transaction can fail. Only its commit ends one that is `committing`. */
 type Failing = 'active' | 'committing';
@@ -45,7 +45,7 @@ export interface Beginning {
 }
 
 /**
- * What the parts of a transaction share: its state, its time, and the writes and locks that it has so far.
+ * What the parts of a transaction share: its state, its time, and the table of its keys.
  *
  * Invariant: a transaction fails only through `fail`, so that one which an operator has aborted always ends with the code `aborted`.
  */
@@ -53,7 +53,7 @@ export class TransactionRun {
   readonly begin: Beginning;
   readonly options: BeginOptions;
   readonly deps: ClientDependencies;
-  readonly writes: WriteBuffer;
+  readonly table: KeyTable;
   readonly patches: PatchBuffer;
   readonly locks: HeldLocks;
   readonly open: OpenCalls = new OpenCalls();
@@ -68,9 +68,9 @@ export class TransactionRun {
     this.begin = begin;
     this.options = options;
     this.deps = deps;
-    this.writes = new WriteBuffer(deps.config);
-    this.patches = new PatchBuffer(this.writes, deps.config);
-    this.locks = new HeldLocks(begin.start, begin.startMs, this.writes, deps, this);
+    this.table = new KeyTable(deps.config);
+    this.patches = new PatchBuffer(this.table, deps.config);
+    this.locks = new HeldLocks(begin.start, begin.startMs, this.table, deps, this);
   }
 
   get state(): TransactionState {
@@ -87,7 +87,7 @@ export class TransactionRun {
   }
 
   get hasWrites(): boolean {
-    return this.writes.size + this.patches.byKey.size > 0;
+    return this.table.size + this.patches.size > 0;
   }
 
   /** Whether the call could wait in line and run once more. Only a given time has to include that run. */

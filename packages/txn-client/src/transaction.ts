@@ -9,6 +9,7 @@ import type { ClientDependencies } from './client-dependencies.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type DependentValue, ReplacedValues } from './dependent-values.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
+import { checkKeySize, KeyTable } from './key-table.ts';
 import { checkLockCount, LockingReads } from './locking-reads.ts';
 import { optionCheck } from './option-check.ts';
 import type { OuterRead } from './outer-reads.ts';
@@ -22,7 +23,6 @@ import type { TransactionError } from './transaction-error.ts';
 import { TransactionReads } from './transaction-reads.ts';
 import { type Beginning, TransactionRun } from './transaction-run.ts';
 import { hasEnded } from './transaction-state.ts';
-import { checkKeySize, WriteBuffer } from './write-buffer.ts';
 
 const expiryAdvice = 'Only the keys of a collection expire; write tx.in(collection).put.';
 const checkOptionsOf = {
@@ -49,7 +49,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #entries: EntryAccess | undefined;
   #choice: ReadRange | undefined;
   /** Counts the writes that wait for their turn, so that those cannot pile up beyond the limits. */
-  #waiting: WriteBuffer | undefined;
+  #waiting: KeyTable | undefined;
   #replaced: ReplacedValues | undefined;
   #hasPatches = false;
 
@@ -189,7 +189,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     if (!this.#hasPatches) return locking;
     return locking.then(async (values) => {
       await this.#readerOf(keys);
-      return keys.map((key, at) => (this.#run.writes.get(key) ?? { value: values[at] }).value);
+      return keys.map((key, at) => (this.#run.table.get(key) ?? { value: values[at] }).value);
     });
   }
 
@@ -209,8 +209,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** The keys that the transaction has written or locked, in ascending order. */
   get ownKeys(): readonly Uint8Array[] {
-    const { locks, patches } = this.#run;
-    return locks.keys().filter((key) => !this.#hasPatches || !patches.isPreview(key));
+    return this.#run.locks.keys();
   }
 
   /** What the next run has to have to itself, after this one has lost. */
@@ -218,10 +217,10 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const { reserved, expiredKey: expired } = this.#reads;
     // A reservation on a key that is only patched would hold up all its patchers. But two runs that have reserved it as read would keep
     // each other out.
-    const reservesPatches = (reserved?.size ?? 0) > 0 || this.#run.begin.reservation !== undefined;
+    const reservesPatches = reserved !== undefined || this.#run.begin.reservation !== undefined;
     const written = [
       ...this.ownKeys,
-      ...(reservesPatches ? Array.from(this.#run.patches.byKey.values(), ({ key }) => key) : []),
+      ...(reservesPatches ? this.#run.patches.keys().map(({ key }) => key) : []),
       ...(this.#locking?.wantedKeys ?? []),
       ...(expired === undefined ? [] : [expired]),
     ];
@@ -252,10 +251,10 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#set(key, value, name);
   }
 
-  #set(key: Uint8Array, value: Uint8Array | undefined, name = keyText(key)): void {
-    this.#run.writes.set(key, value, name);
-    this.#reads.noteWritten(name);
-    if (this.#hasPatches) this.#run.patches.noteWritten(key);
+  #set(key: Uint8Array, value: Uint8Array | undefined, name?: string): void {
+    const slot = this.#run.table.set(key, value, name);
+    if (slot.read === 'yes') slot.read = 'overwritten';
+    this.#run.patches.noteWritten(slot);
   }
 
   #patch(key: Uint8Array, patch: KeyPatch): void {
@@ -264,13 +263,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     checkKeySize(key, deps.config);
     open.noteWrite();
     this.#hasPatches = true;
-    const name = keyText(key);
-    const add = (): void => {
-      patches.add(key, name, patch);
-      if (!patches.isWritten(name)) this.#reads.notePatched(key, name);
-    };
-    if (open.writing === undefined) add();
-    else open.writeInTurn(async () => add());
+    if (open.writing === undefined) patches.add(key, patch);
+    else open.writeInTurn(async () => patches.add(key, patch));
   }
 
   /** The reader of entries, once the earlier writes are in place and the patched keys among `of` have their previews. */
@@ -298,7 +292,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     }
     this.#run.useToWrite();
     open.noteWrite();
-    this.#waiting ??= new WriteBuffer(deps.config);
+    this.#waiting ??= new KeyTable(deps.config);
     this.#replaced ??= new ReplacedValues((keys) => this.#reads.view().readPairs(keys));
     const [waiting, replaced] = [this.#waiting, this.#replaced];
     const count = (late: WrittenValue | undefined): WrittenValue | undefined => {
@@ -318,9 +312,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** Runs in the write's turn, when all earlier writes are in place and no later one is. */
   async #valueOver(key: Uint8Array, value: DependentValue, replaced: ReplacedValues): Promise<Uint8Array> {
-    const { patches, writes } = this.#run;
+    const { patches, table } = this.#run;
     if (this.#hasPatches) await patches.catchUp([key], (keys) => this.#reads.view().readPairs(keys));
-    const own = writes.get(key);
+    const own = table.get(key);
     const present = own === undefined ? await replaced.take(key) : own.value;
     return present === undefined ? value.ifAbsent : value.over(present);
   }

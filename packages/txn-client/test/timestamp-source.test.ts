@@ -29,3 +29,31 @@ test('the timestamps of two answers that come together both count as just given,
   ]);
   expect(requests).toBe(2);
 });
+
+test('a scheduler in the process serves 64 callers of a turn at once, and nobody overtakes those who wait', async () => {
+  const world = new SimulatedWorld(1);
+  const { timers } = world.createRuntime('client');
+  let last = 0;
+  const timestampsAtOnce = (count: number) => {
+    last += count;
+    return { physical: 1, logical: last, leadMs: undefined };
+  };
+  const source = new TimestampSource(
+    { allocateTimestamps: async (count) => timestampsAtOnce(count), timestampsAtOnce },
+    timers,
+  );
+  const served = Array.from({ length: 65 }, () => source.atOnce(1));
+  expect(served.map((timestamp) => timestamp !== undefined)).toEqual([...Array(64).fill(true), false]);
+  const play = async () => {
+    const waiting = source.next();
+    const beside: unknown[] = [];
+    timers.defer(() => beside.push(source.atOnce(1)));
+    await waiting;
+    beside.push(source.atOnce(1));
+    await timers.sleep(1);
+    return [beside, source.atOnce(1)! - (await waiting)];
+  };
+  const played = play();
+  await world.runUntilIdle();
+  expect(await played).toEqual([[undefined, undefined], 1n]);
+});

@@ -5,11 +5,11 @@ import {
   checkedIterable,
   checkWriteSize,
   type EntryAccess,
+  KeyTable,
   type Many,
   readInParts,
   type TransactionConfig,
   TransactionError,
-  WriteBuffer,
   type WrittenValue,
 } from '@flotilla/txn-client';
 import { checkOptions, invalid, shown } from '../call-options.ts';
@@ -62,7 +62,7 @@ export function storedWrites<Value, Key>(
 
 /** Checks each write against a transaction's limits. A key counts once, which matters only to a batch that would otherwise be too large. */
 function counterWithin(limits: TransactionConfig): (write: StoredWrite) => StoredWrite {
-  const distinct = new WriteBuffer(limits);
+  const distinct = new KeyTable(limits);
   const uncounted: BufferedWrite[] = [];
   let [keys, bytes] = [0, 0];
   return (write) => {

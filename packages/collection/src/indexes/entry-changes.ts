@@ -52,7 +52,7 @@ export class EntryChanges {
 
   #count({ index }: IndexRows, { key, name }: Row, valueBytes: number): void {
     // An earlier try of the commit may have added the row.
-    if (this.#writes.byKey.has(name) || this.#uniquePlaces.has(name)) return;
+    if (this.#writes.writeOf(name) !== undefined || this.#uniquePlaces.has(name)) return;
     if (index.unique) this.#uniquePlaces.add(name);
     for (const count of [this.#own, this.#total]) {
       count.keys += 1;

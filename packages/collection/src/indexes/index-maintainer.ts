@@ -46,6 +46,8 @@ interface Kept {
   stored: readonly StoredIndex[];
 }
 
+type EntryWrite = Required<BufferedWrite>;
+
 /** The refusals that an index can cause. */
 const refusalsByIndexes = ['duplicate', 'invalidArgument', 'transactionTooLarge'];
 const noIndexes: readonly StoredIndex[] = [];
@@ -103,8 +105,8 @@ export class IndexMaintainer implements IndexUpkeep {
     const kept = this.#keptFor(key);
     if (kept === undefined) return 0n;
     // A put may take a unique field that a patch gives up, which only one who works out the rows of both can tell.
-    if (kept.indexes.some(({ index }) => index.unique))
-      for (const write of writes.byKey.values()) if (this.#keptFor(write.key) === kept) return undefined;
+    const isUnique = kept.indexes.some(({ index }) => index.unique);
+    if (isUnique && writes.writes().some((write) => this.#keptFor(write.key) === kept)) return undefined;
     return this.versionForLeader(key, 0);
   }
 
@@ -161,8 +163,8 @@ export class IndexMaintainer implements IndexUpkeep {
 
   addRows(writes: OwnWrites, basisOf: () => CommitBasis, time: CallTime): Promise<KeptSchemaVersions> | undefined {
     if (this.#kept.size === 0) return undefined;
-    const byCollection = new Map<string, BufferedWrite[]>();
-    for (const write of writes.byKey.values()) {
+    const byCollection = new Map<string, EntryWrite[]>();
+    for (const write of writes.writes()) {
       const name = collectionOfEntry(write.key) ?? '';
       if (this.#kept.has(name) && byCollection.get(name)?.push(write) === undefined) byCollection.set(name, [write]);
     }
@@ -175,11 +177,11 @@ export class IndexMaintainer implements IndexUpkeep {
       const schemaVersions = new Map<string, bigint>();
       for (const { entries, schemaVersion, rows } of plans) {
         for (const entry of entries) {
-          const name = keyText(entry.key);
-          if (writes.byKey.get(name) !== entry) writes.set(entry.key, entry.value);
+          const { key, name, value } = entry;
+          if (writes.writeOf(name) !== entry) writes.set(key, value, name);
           schemaVersions.set(name, schemaVersion);
         }
-        for (const { key, value } of rows) writes.set(key, value);
+        for (const { key, name, value } of rows) writes.set(key, value, name);
       }
       return schemaVersions;
     });
@@ -199,7 +201,7 @@ export class IndexMaintainer implements IndexUpkeep {
   /** The writes to one collection with their rows. */
   async #plan(
     collection: string,
-    own: readonly BufferedWrite[],
+    own: readonly EntryWrite[],
     changesIn: (indexes: readonly IndexRows[]) => EntryChanges,
     basis: CommitBasis,
     time: CallTime,
@@ -241,17 +243,17 @@ export class IndexMaintainer implements IndexUpkeep {
   }
 
   /** The entries that the writes replace, as far as those were found or can be assumed, and the positions of the other writes. */
-  #knownEntries(own: readonly BufferedWrite[], { foundEntry, mayHaveFound, preconditions }: CommitBasis) {
+  #knownEntries(own: readonly EntryWrite[], { foundEntry, mayHaveFound, preconditions }: CommitBasis) {
     const unknown: number[] = [];
     let expectsNew: boolean | undefined;
-    const former = own.map(({ key, value }, at): BytePair | undefined => {
-      const assumed = preconditions?.get(key);
+    const former = own.map(({ key, name, value }, at): BytePair | undefined => {
+      const assumed = preconditions?.get(name);
       if (assumed !== undefined) return assumed.pair;
-      const found = foundEntry?.(key);
+      const found = foundEntry?.(name);
       if (found !== undefined) return found;
       expectsNew ??= this.expectsNewEntry(key);
       const seemsNew = value !== undefined && expectsNew && mayHaveFound?.(key) !== true;
-      if (preconditions !== undefined && seemsNew) preconditions.add(key, undefined);
+      if (preconditions !== undefined && seemsNew) preconditions.add(key, undefined, name);
       else unknown.push(at);
       return undefined;
     });
@@ -264,14 +266,14 @@ export class IndexMaintainer implements IndexUpkeep {
    */
   async #addChanges(
     changes: EntryChanges,
-    own: readonly BufferedWrite[],
+    own: readonly EntryWrite[],
     basis: CommitBasis,
     time: CallTime,
-  ): Promise<readonly BufferedWrite[]> {
+  ): Promise<readonly EntryWrite[]> {
     const { former, unknown } = this.#knownEntries(own, basis);
     const expiring = this.#withExpiries(own, time);
     let next = 0;
-    const addUpTo = (end: number, entries: readonly BufferedWrite[]): void => {
+    const addUpTo = (end: number, entries: readonly EntryWrite[]): void => {
       for (; next < end; next += 1) {
         const { key, value } = entries[next] as BufferedWrite;
         changes.add(former[next], value && { key, value });
@@ -296,11 +298,11 @@ export class IndexMaintainer implements IndexUpkeep {
   }
 
   /** Turns times to live into expiries here, by a leader's clock, because an entry's rows have to know its expiry. */
-  async #withExpiries(own: readonly BufferedWrite[], time: CallTime): Promise<readonly BufferedWrite[]> {
+  async #withExpiries(own: readonly EntryWrite[], time: CallTime): Promise<readonly EntryWrite[]> {
     const mortal = own.find(({ value }) => value && hasTimeToLive(value));
     if (mortal === undefined) return own;
     const nowMs = await this.leaderTimeMs(mortal.key, time);
-    return own.map(({ key, value }) => ({ key, value: value && withFixedExpiry(value, nowMs) }));
+    return own.map(({ key, name, value }) => ({ key, name, value: value && withFixedExpiry(value, nowMs) }));
   }
 }
 
@@ -319,10 +321,10 @@ function readStored({ reader }: CommitBasis, keys: readonly Uint8Array[], time: 
 }
 
 /** Reads a snapshot together with a transaction's writes of entries. */
-function readerOver(entries: readonly BufferedWrite[], basis: CommitBasis, time: CallTime): ReadPairs {
+function readerOver(entries: readonly EntryWrite[], basis: CommitBasis, time: CallTime): ReadPairs {
   let own: Map<string, BufferedWrite> | undefined;
   return async (keys) => {
-    own ??= new Map(entries.map((write) => [keyText(write.key), write]));
+    own ??= new Map(entries.map((write) => [write.name, write]));
     const writes = keys.map((key) => own?.get(keyText(key)));
     const unwritten = keys.filter((_, at) => writes[at] === undefined);
     const stored = await readStored(basis, unwritten, time);

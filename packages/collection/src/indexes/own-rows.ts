@@ -1,6 +1,6 @@
 // A transaction's own writes get their rows only at the commit. Its lookups find them here, where each write is decoded once for an index.
 import { collectionPrefix, compareKeys, createKeyTextMap, type KeyTextMap, keyText } from '@flotilla/region';
-import type { WriteBuffer } from '@flotilla/txn-client';
+import type { KeyTable } from '@flotilla/txn-client';
 import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
 import type { StoredRange } from '../entries/collection-shape.ts';
 
@@ -24,14 +24,14 @@ interface Table {
 }
 
 /** For each transaction, by the `keyText` of an index's prefix. */
-const tables = new WeakMap<WriteBuffer, Map<string, Table>>();
+const tables = new WeakMap<KeyTable, Map<string, Table>>();
 
 /**
  * `undefined` where the reader has written nothing to the collection.
  *
  * @throws {TransactionError} with code `transactionTooLarge` if the transaction has no room for the rows of its entries.
  */
-export function ownRowsOf(writes: WriteBuffer | undefined, index: IndexRows): OwnRows | undefined {
+export function ownRowsOf(writes: KeyTable | undefined, index: IndexRows): OwnRows | undefined {
   if (writes === undefined || writes.size === 0) return undefined;
   const table = updatedTable(writes, index);
   if (table.places.size === 0) return undefined;
@@ -41,7 +41,7 @@ export function ownRowsOf(writes: WriteBuffer | undefined, index: IndexRows): Ow
   return { hasWritten: (entryKey) => places.has(keyText(entryKey)), within: (range) => rowsWithin(rows, range) };
 }
 
-function updatedTable(writes: WriteBuffer, index: IndexRows): Table {
+function updatedTable(writes: KeyTable, index: IndexRows): Table {
   const ofTransaction = tables.get(writes) ?? new Map<string, Table>();
   const table = ofTransaction.get(keyText(index.prefix)) ?? {
     length: 0,
@@ -52,7 +52,7 @@ function updatedTable(writes: WriteBuffer, index: IndexRows): Table {
   tables.set(writes, ofTransaction.set(keyText(index.prefix), table));
   const prefix = keyText(collectionPrefix(index.collection));
   for (const name of new Set(writes.journal.slice(table.length))) {
-    const write = name.startsWith(prefix) ? writes.byKey.get(name) : undefined;
+    const write = name.startsWith(prefix) ? writes.writeOf(name) : undefined;
     if (write === undefined) continue;
     for (const former of table.places.get(name) ?? []) {
       table.rows.delete(former);

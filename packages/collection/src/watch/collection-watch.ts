@@ -163,6 +163,8 @@ export class CollectionWatch<Item> implements AsyncIterableIterator<Item> {
       for (const commit of batch.large) if (isNew(commit)) yield* this.#largeCommit(commit);
       position = batch.upTo;
       const isProgress = this.#progress?.takeDue() === true && first < 0 && batch.large.length === 0;
+      // In one process, the next page may come without any I/O.
+      if (!batch.isWhole) await nextTurn(this.#deps.runtime.timers);
       if (!batch.isWhole || (isCurrent && !isProgress)) continue;
       isCurrent = true;
       yield wording.current(position);

@@ -2,6 +2,15 @@
 import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { assert } from '@flotilla/runtime';
 import { type IndexRows, maxTimestamp, type Row } from '@flotilla/txn-format';
+import { newestCommitOf, type RowPlan, StepRows } from '../committer/step-rows.ts';
+import {
+  commitAhead,
+  commitTimestampIn,
+  type LeaderFacts,
+  leaderFactsOf,
+  noTimestamps,
+  whenStamped,
+} from '../committer/step-timestamps.ts';
 import { lockedError } from '../key-error.ts';
 import type { HeldKeys } from '../latches.ts';
 import type { PageHeads } from '../memory/page-heads.ts';
@@ -10,9 +19,6 @@ import type { Version } from '../records/write-record.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
-import { commitAhead, commitOfWrite } from './entry-step.ts';
-import { type RowPlan, StepRows } from './step-rows.ts';
-import { fetchTimestamps, type LeaderFacts, leaderFactsOf, noTimestamps } from './step-timestamps.ts';
 
 /** An entry that may have to go. */
 export interface PageEntry {
@@ -58,22 +64,19 @@ export async function removeEntries(
 ): Promise<PageOutcome> {
   const { heads, request } = page;
   let timestamps: readonly bigint[] = [];
-  let latched: HeldKeys;
   let outcome = noOutcome();
-  const whenLatched = async (held: HeldKeys) => {
-    latched = held;
-    // Readers wait from now on, since one that comes later may have a later timestamp than those that are fetched here.
-    held.visibleFrom = 1n;
-    // Entries with rows share a version, as those of a transaction do.
-    timestamps = (await fetchTimestamps(steps, request.indexGeneration ? 1 : entries.length)) ?? [];
-    return timestamps.length === 0 ? noTimestamps : undefined;
-  };
-  const decide = (scope: RequestScope, view: RegionView) => {
-    outcome = new PageStep(steps, page, scope, view, latched).decide(entries, timestamps);
+  // Entries with rows share a version, as those of a transaction do.
+  const whenLatched = (held: HeldKeys) =>
+    whenStamped(steps, held, request.indexGeneration ? 1 : entries.length, (fetched) => {
+      timestamps = fetched;
+      return fetched.length === 0 ? noTimestamps : undefined;
+    });
+  const decide = (scope: RequestScope, view: RegionView, held: HeldKeys) => {
+    outcome = new PageStep(steps, page, scope, view, held).decide(entries, timestamps);
     return create();
   };
   const keys = entries.map(({ key }) => key);
-  const step = { keys, heads, decide, whenLatched, computed: () => 1n, needsSafePoint: true, isGroup: true };
+  const step = { keys, heads, decide, whenLatched, computed: () => 1n, needsSafePoint: true, hasEntered: true };
   const { regionError } = await steps.change(
     { context: contextOf(request), overrules: request.overrules },
     create,
@@ -150,7 +153,13 @@ class PageStep {
       outcome.left.push(entry.key);
       return true;
     }
-    const commit = commitOfWrite(this.#facts, startTs, fetchedTs, records, rows);
+    const newestCommit = newestCommitOf(rows, records.newest.commit);
+    const commit = commitTimestampIn(this.#facts, {
+      givenOut: startTs,
+      fetchedTs,
+      newestCommit,
+      hasRows: rows.length > 0,
+    });
     if (commit === undefined) {
       outcome.refusal = commitAhead;
       return false;

@@ -66,7 +66,7 @@ export class CollectedRegion {
       return create();
     };
     // As a group, the step does not count for the load by which regions are split.
-    const step = { keys, decide, addsData, needsSafePoint: true, isGroup: true };
+    const step = { keys, decide, addsData, needsSafePoint: true, hasEntered: true };
     const { regionError } = await this.steps.change({ context: this.context }, create, step);
     if (regionError !== undefined) throw new CollectionRefused(regionError);
   }

@@ -75,5 +75,5 @@ function removePage(
     if (keys.length > 0) region.steps.knowledge.forgetColumns(region.context.regionId);
     return create({ leavesRecords });
   };
-  return region.steps.change(region, create, { keys, heads, decide, isGroup: true });
+  return region.steps.change(region, create, { keys, heads, decide, hasEntered: true });
 }

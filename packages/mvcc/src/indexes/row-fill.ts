@@ -1,12 +1,12 @@
 // A build of an index brings the rows of one snapshot's entries, in the order of their keys. Since before that snapshot, every writer that
 // changes an entry's rows has left a record at their keys, and none of those records is collected yet. So a row whose key has no record is
 // still its entry's, and is committed at once. Any other row is left to a transaction, unless it is stored as it was asked for.
-import { type errorpb, kvrpcpb } from '@flotilla/protocol';
+import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { maxTimestamp, withFixedExpiry } from '@flotilla/txn-format';
 import { commitTimestampOf } from '../commit-timestamp.ts';
-import { fetchTimestamps, noTimestamps } from '../entries/step-timestamps.ts';
+import { noTimestamps, whenStamped } from '../committer/step-timestamps.ts';
 import type { HeldKeys } from '../latches.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
@@ -26,12 +26,11 @@ export async function fillRows(
   using heads = steps.readHeads(context);
   await heads.read(keys);
   let start = 0n;
-  const whenLatched = async (held: HeldKeys): Promise<errorpb.Error | undefined> => {
-    // Readers wait from now on, since one that comes later may have a later timestamp than the one that is fetched here.
-    held.visibleFrom = 1n;
-    start = (await fetchTimestamps(steps, 1))?.[0] ?? 0n;
-    return start === 0n ? noTimestamps : undefined;
-  };
+  const whenLatched = (held: HeldKeys) =>
+    whenStamped(steps, held, 1, ([fetched = 0n]) => {
+      start = fetched;
+      return fetched === 0n ? noTimestamps : undefined;
+    });
   const decide = (scope: RequestScope) => {
     if (version <= scope.safePoint) return create({ left: keys.map((_, at) => at) });
     const commit = commitTimestampOf({ givenOut: start, readUpTo: start, newestCommit: 0n });
@@ -46,7 +45,15 @@ export async function fillRows(
     }
     return create({ left });
   };
-  const step = { keys, addsData: true, decide, whenLatched, computed: () => 1n, needsSafePoint: true, isGroup: true };
+  const step = {
+    keys,
+    addsData: true,
+    decide,
+    whenLatched,
+    computed: () => 1n,
+    needsSafePoint: true,
+    hasEntered: true,
+  };
   // A transaction knows how to wait for a reservation.
   return await steps.change({ context }, create, {
     ...step,

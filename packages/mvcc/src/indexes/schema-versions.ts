@@ -17,7 +17,6 @@ import {
   rowsFormatOf,
   unmarkedVersion,
 } from '@flotilla/txn-format';
-import { storedIn } from '../entries/entry-step.ts';
 import type { LeaderMemory } from '../memory/region-knowledge.ts';
 import { KeyRecords } from '../records/key-records.ts';
 import type { RegionSteps } from '../region-steps.ts';
@@ -111,7 +110,7 @@ export class SchemaVersions {
     if (this.#schemasOf(view).known.get(prefix)?.hasCurrentRows !== true) return undefined;
     const collection = collectionOf(prefix);
     const version = unmarkedVersion(named);
-    const write = { key: records.key, before: storedIn(records)?.value, after };
+    const write = { key: records.key, before: records.stored?.value, after };
     const verdict = this.#formerWrites.refusalOf(collection, version, write);
     if (verdict !== 'unknown') return verdict;
     const note = (catalog: Uint8Array | undefined) => void this.#formerWrites.note(collection, version, catalog);
@@ -140,7 +139,7 @@ export class SchemaVersions {
     if (!name.endsWith('\xfe') || !name.startsWith(entriesText) || name.includes('\xff', entriesText.length)) {
       return undefined;
     }
-    return olderCatalogRefusal(collectionOf(name), storedIn(records)?.value, value);
+    return olderCatalogRefusal(collectionOf(name), records.stored?.value, value);
   }
 
   /** Tells the source that there may be unfinished work on indexes. */
@@ -233,7 +232,7 @@ function catalogKeyOf(prefix: string): Uint8Array {
 function catalogIn(view: RegionView, scope: RequestScope, prefix: string): Uint8Array | undefined {
   const key = catalogKeyOf(prefix);
   // Not `scope.records`: a store without a source also reads the catalogs in its other regions.
-  return storedIn(new KeyRecords(key, keyText(key), view, scope))?.value;
+  return new KeyRecords(key, keyText(key), view, scope).stored?.value;
 }
 
 /** The name in the `keyText` of a collection's prefix or catalog. */

@@ -53,7 +53,7 @@ export class LeaderCaches {
     const { entries, heads: written } = changes;
     const memory = this.#knowledge.memory(view);
     this.#knowledge.noteWrite(view.regionId);
-    memory.rows.noteProposed(written);
+    memory.rows.noteProposed(written, changes.commits);
     const free = memory.locked.noteProposed(changes);
     memory.columns.noteProposed(entries);
     if (addsData) memory.savedTombstones.cut(names, changes);
@@ -72,7 +72,7 @@ export class LeaderCaches {
         memory.locked.noteApplied(changes);
         memory.savedTombstones.noteApplied(changes);
         memory.conversion.noteApplied(changes);
-        memory.rows.noteApplied(written);
+        memory.rows.noteApplied(written, changes.commits);
       } else if (settled === undefined) memory.locked.noteRefused(free);
       return settled === undefined ? noteEnd() : settled.then(noteEnd);
     };

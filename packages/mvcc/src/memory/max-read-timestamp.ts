@@ -46,8 +46,8 @@ export class MaxReadTimestamp {
   }
 
   /** Resolves when the pending writes that a reader of the key must see have ended; `undefined` if there are none. */
-  beforeKey(key: Uint8Array, version: bigint, name?: string): Promise<unknown> | undefined {
-    const holder = this.#latches.firstOf(key, name);
+  beforeKey(key: Uint8Array, version: bigint, name = keyText(key)): Promise<unknown> | undefined {
+    const holder = this.#latches.firstOf(name);
     return holder !== undefined && isSeenAt(holder, version) ? holder.released() : undefined;
   }
 

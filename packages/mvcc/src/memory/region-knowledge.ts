@@ -1,5 +1,5 @@
 import type { Logger, Runtime, Timers } from '@flotilla/runtime';
-import { laterOf, maxTimestamp } from '@flotilla/txn-format';
+import { laterOf } from '@flotilla/txn-format';
 import { ColumnBudget } from '../columns/column-budget.ts';
 import { RegionColumns } from '../columns/region-columns.ts';
 import { RecentChanges } from '../commits/recent-changes.ts';
@@ -23,6 +23,8 @@ import { TombstoneRuns } from './tombstone-runs.ts';
 export interface ClusterTime {
   /** A timestamp later than all that were given out before the call. */
   timestamp(): Promise<bigint>;
+  /** The first of `count` such timestamps in a row, if a scheduler in this process can give them without a wait. */
+  timestampsAtOnce?(count: number): bigint | undefined;
   /** Up to where versions may be collected anywhere; 0 for nowhere. */
   safePoint(): Promise<bigint>;
 }
@@ -126,10 +128,11 @@ export class RegionKnowledge {
     return this.#of(view).isComplete;
   }
 
-  /** A write without a snapshot that is no repetition may have been applied only if its start is not later than this. */
-  mayBeAppliedUpTo(view: RegionView): bigint {
-    const { began, isComplete, repeatedUpTo } = this.#of(view);
-    return isComplete ? laterOf(began, repeatedUpTo) : maxTimestamp;
+  /** Whether another copy of a write without a snapshot may have been applied. After a repetition, the first copy may still come. */
+  mayBeApplied(view: RegionView, start: bigint, isRepeated: boolean): boolean {
+    const known = this.#of(view);
+    if (isRepeated) known.repeatedUpTo = laterOf(known.repeatedUpTo, start);
+    return !known.isComplete || start <= laterOf(known.began, known.repeatedUpTo);
   }
 
   /** Renews the max read timestamp in the background if it has reached `future`, the latest commit timestamp that a client accepts. */

@@ -1,6 +1,6 @@
 import { isEntryKey } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import { expiryOf, laterOf, versionKeyOf } from '@flotilla/txn-format';
+import { expiryOf, laterOf, maxTimestamp, type StoredEntry, versionKeyOf } from '@flotilla/txn-format';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeMark, encodeMark, markKeyOf } from './expiry-mark.ts';
 import { irregular } from './garbage.ts';
@@ -118,6 +118,13 @@ export class KeyRecords {
       at = write.lastData ?? write.previous;
     }
     return undefined;
+  }
+
+  /** The latest committed state of the key, whatever lock it has. */
+  get stored(): StoredEntry | undefined {
+    const found = this.newestDataUpTo(maxTimestamp);
+    if (found?.write.kind !== 'put') return undefined;
+    return { value: this.valueOf(found.write), commit: found.at, start: found.write.start };
   }
 
   /** The put or delete that a record follows. Garbage collection keeps such a put for as long as the record lies after the safe point. */

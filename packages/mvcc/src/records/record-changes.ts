@@ -1,5 +1,6 @@
 import type { StoredFamily } from '@flotilla/engine';
-import type { RecordChange } from '../region-storage.ts';
+import { keyText } from '@flotilla/region';
+import type { RecordChange, RecordReader } from '../region-storage.ts';
 import type { Garbage } from './garbage.ts';
 import type { Lock } from './lock-record.ts';
 
@@ -49,6 +50,28 @@ export class RecordChanges {
   needsPassOfHeads = false;
   /** Whether a commit is not later than its key's newest, so that earlier `garbage` may no longer be true. */
   isOutOfOrder = false;
+
+  /** The number of commits whose changes these are. */
+  commits = 1;
+
+  /** The last change of each record among the first `#indexed` of the list. */
+  #latest: Map<string, RecordChange> | undefined;
+  #indexed = 0;
+
+  /** Reads the records as these changes leave them. */
+  over(stored: RecordReader): RecordReader {
+    return {
+      get: (family, key) => {
+        this.#latest ??= new Map();
+        for (; this.#indexed < this.list.length; this.#indexed += 1) {
+          const change = this.list[this.#indexed] as RecordChange;
+          this.#latest.set(change.family + keyText(change.key), change);
+        }
+        const change = this.#latest.get(family + keyText(key));
+        return change === undefined ? stored.get(family, key) : change.value;
+      },
+    };
+  }
 
   leave(garbage: Garbage): void {
     if (this.garbage === undefined) this.garbage = [garbage];

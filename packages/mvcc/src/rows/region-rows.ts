@@ -86,9 +86,9 @@ export class RegionRows {
     this.#budget.trim(1);
   }
 
-  /** To be called before a write is proposed. A large write drops the rows and pages that it touches, since an import would only fill the cache. */
-  noteProposed(heads: WrittenHeads): void {
-    const isLarge = heads.size > this.#limits.rowsPerCommit;
+  /** To be called before a write is proposed. A write of large commits drops the rows and pages that it touches, since an import would only fill the cache. */
+  noteProposed(heads: WrittenHeads, commits = 1): void {
+    const isLarge = heads.size > commits * this.#limits.rowsPerCommit;
     for (const name of heads.keys()) {
       for (const written of this.#loads) written.push(name);
       if (isLarge) {
@@ -100,8 +100,8 @@ export class RegionRows {
   }
 
   /** To be called when a write has been applied, while its keys are still latched. */
-  noteApplied(heads: WrittenHeads): void {
-    if (!this.#isOpen || heads.size > this.#limits.rowsPerCommit) return;
+  noteApplied(heads: WrittenHeads, commits = 1): void {
+    if (!this.#isOpen || heads.size > commits * this.#limits.rowsPerCommit) return;
     for (const [name, head] of heads) this.#set(name, head);
     this.#budget.trim(heads.size);
   }

@@ -245,7 +245,7 @@ export function findChangedKey(
   const { passLocks, startVersion, version } = request;
   const reader = { version, passLocks: [...passLocks, startVersion] };
   for (const [name, key] of keys) {
-    const records = scope.records(key, name);
+    const records = scope.currentRecords(key, name);
     const picked = records.newest.commit > startVersion ? records.newestDataUpTo(version) : undefined;
     const error = changeOf({ key, lock: records.lock, picked }, startVersion, reader);
     if (error !== undefined) return error;

@@ -150,7 +150,7 @@ export class ChangeReads {
       const { lock } = scope.records(key);
       if (lock !== undefined && isBlocking(lock, key, reader)) errors.push(lockedError(key, lock));
       const isOpen = lock?.kind === 'put' || lock?.kind === 'delete';
-      if (!isOpen && this.#steps.latches.firstOf(key) === undefined) locks?.delete(name);
+      if (!isOpen && this.#steps.latches.firstOf(name) === undefined) locks?.delete(name);
       if (errors.length >= this.#steps.limits.locksPerRead) break;
     }
     return errors;

@@ -5,6 +5,7 @@ import { type InProcessScheduler, InProcessSchedulerClient } from '../in-process
 interface ReachedMock extends InProcessScheduler {
   readonly available: boolean;
   gcSafePoint: number;
+  readonly timestampsAtOnce: ((count: number) => schedulerpb.Timestamp | undefined) | undefined;
   isBootstrapped(): boolean;
   allocId(): number;
   allocateTimestamps(count: number): schedulerpb.Timestamp;
@@ -27,6 +28,10 @@ export class MockSchedulerClient extends InProcessSchedulerClient<ReachedMock> {
 
   async allocateTimestamps(count: number, signal?: AbortSignal): Promise<schedulerpb.Timestamp> {
     return this.reach('allocateTimestamps', signal).allocateTimestamps(count);
+  }
+
+  timestampsAtOnce(count: number): schedulerpb.Timestamp | undefined {
+    return this.reached?.timestampsAtOnce?.(count);
   }
 
   async getGcSafePoint(signal?: AbortSignal): Promise<number> {

@@ -36,6 +36,8 @@ export class MockScheduler {
   gcSafePoint = 0;
   /** Regions may grow while there are no more stores than this. */
   maxReplicas = 3;
+  /** If set, this may give timestamps without a wait, as a scheduler in the caller's process does. */
+  timestampsAtOnce: ((count: number) => schedulerpb.Timestamp | undefined) | undefined;
 
   readonly #runtime: Runtime;
   readonly #regions = new MockRegionTable();

@@ -81,6 +81,10 @@ export class MemberSchedulerClient implements SchedulerClient {
     return this.#call((client) => timestampCallsOf(client).allocateTimestamps(count, signal));
   }
 
+  timestampsAtOnce(count: number): schedulerpb.Timestamp | undefined {
+    return this.#isClosed ? undefined : this.#local?.timestampsAtOnce(count);
+  }
+
   getGcSafePoint(signal?: AbortSignal): Promise<number> {
     return this.#call((client) => timestampCallsOf(client).getGcSafePoint(signal));
   }

@@ -67,6 +67,10 @@ export class SchedulerLink implements SchedulerClient {
     return this.#call(() => timestampCallsOf(this.#inner).allocateTimestamps(count, signal), signal);
   }
 
+  timestampsAtOnce(count: number): schedulerpb.Timestamp | undefined {
+    return this.#hangs === undefined && !this.#run.isOver ? this.#inner.timestampsAtOnce?.(count) : undefined;
+  }
+
   getGcSafePoint(signal?: AbortSignal): Promise<number> {
     return this.#call(() => timestampCallsOf(this.#inner).getGcSafePoint(signal), signal);
   }

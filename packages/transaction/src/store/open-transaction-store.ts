@@ -44,6 +44,7 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
     storage: createRaftRegionStorage(store, runtime.timers),
     time: {
       timestamp: () => timestamps.next(),
+      timestampsAtOnce: (count) => timestamps.atOnce(count),
       safePoint: async () => firstTimestampOf(await timestampCallsOf(schedulerClient).getGcSafePoint()),
     },
   });

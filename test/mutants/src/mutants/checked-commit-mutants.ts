@@ -1,8 +1,9 @@
 import type { Mutant } from '../mutant.ts';
 
-const module = 'mvcc/read-check';
+const module = 'mvcc/committer/read-check';
+const round = 'mvcc/committer/round';
 
-/** Bugs of the step in which a leader checks a serializable transaction's reads and commits it. */
+/** Bugs of the round in which a leader checks a serializable transaction's reads and commits it. */
 export const checkedCommitMutants: readonly Mutant[] = [
   {
     id: 'read-keys-unchecked',
@@ -56,13 +57,27 @@ export const checkedCommitMutants: readonly Mutant[] = [
     id: 'check-before-earlier-writes',
     description: 'a leader checks the reads while an earlier commit to them is on its way',
     profile: 'scenes',
-    edits: [{ module, find: 'await released;', replace: ';' }],
+    edits: [{ module, find: 'if (writer !== undefined)', replace: 'if (false)' }],
   },
   {
     id: 'write-slips-before-checked-commit',
     description: 'a write that is decided after a checked commit may get an earlier timestamp',
     profile: 'scenes',
-    edits: [{ module, find: 'maxReadTs.raise(commit);', replace: '' }],
+    edits: [{ module: round, find: 'this.steps.maxReadTs.raise(commit);', replace: '' }],
+  },
+  {
+    id: 'phantom-of-the-same-round',
+    description: 'a leader overlooks what an earlier commit of the same round writes into a range that was read',
+    profile: 'scenes',
+    edits: [{ module, find: 'scope.changes.heads.keys()', replace: '[]' }],
+  },
+  {
+    id: 'read-key-written-in-the-same-round',
+    description: 'a leader checks the keys that were read as they were before the round',
+    profile: 'scenes',
+    edits: [
+      { module: 'mvcc/steps/scan', find: 'scope.currentRecords(key, name)', replace: 'scope.records(key, name)' },
+    ],
   },
   {
     id: 'locked-read-taken-for-unchanged',

@@ -125,7 +125,7 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'increment-counted-twice',
     description: 'a write whose answer was lost is applied again',
     profile,
-    edits: [{ module: 'mvcc/entries/entry-step', find: "if (fate.type === 'unknown')", replace: 'if (true)' }],
+    edits: [{ module: 'mvcc/committer/entry-commit', find: "if (fate.type === 'unknown')", replace: 'if (true)' }],
   },
   {
     id: 'bounds-checked-before-sum',

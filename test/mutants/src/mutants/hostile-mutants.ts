@@ -96,10 +96,11 @@ export const hostileMutants: readonly Mutant[] = [
     description: "a prewrite to a region without its key is refused too late, and switches that region's indexes off",
     profile,
     edits: [
+      { module: 'mvcc/prewrites', find: 'steps.enter(request, { keys:', replace: 'steps.enter(request, { none:' },
       {
         module: 'mvcc/region-steps',
-        find: 'this.enter(request, change,',
-        replace: 'this.enter(request, request.mutations ? {} : change,',
+        find: 'checkRegion(this.storage, context, change)',
+        replace: 'checkRegion(this.storage, context, {})',
       },
       { module: 'mvcc/request-scope', find: 'assert(this.holdsKey(key)', replace: 'assert(true' },
       {

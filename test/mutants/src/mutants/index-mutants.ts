@@ -8,7 +8,7 @@ export const indexMutants: readonly Mutant[] = [
     id: 'single-write-passes-index',
     description: 'a leader takes a single write to an indexed collection from a client that knows of no index',
     profile,
-    edits: [{ module: 'mvcc/entries/entry-step', find: 'write.rule === expiryRule', replace: 'true' }],
+    edits: [{ module: 'mvcc/committer/entry-commit', find: 'this.#rule === expiryRule', replace: 'true' }],
   },
   {
     id: 'clear-takes-moved-entry',
@@ -80,13 +80,13 @@ export const indexMutants: readonly Mutant[] = [
     id: 'unique-row-stolen-by-leader',
     description: "a leader writes the row of a single write over another entry's row in a unique index",
     profile,
-    edits: [{ module: 'mvcc/entries/step-rows', find: 'rows.index.unique &&', replace: 'false &&' }],
+    edits: [{ module: 'mvcc/committer/step-rows', find: 'rows.index.unique &&', replace: 'false &&' }],
   },
   {
     id: 'old-row-kept-by-leader',
     description: 'a leader works out the rows of a single write as if its entry were new',
     profile,
-    edits: [{ module: 'mvcc/entries/step-rows', find: 'rows.rowsOf(former)', replace: '[]' }],
+    edits: [{ module: 'mvcc/committer/step-rows', find: 'rows.rowsOf(former)', replace: '[]' }],
   },
   {
     id: 'lookup-ends-with-first-region',

@@ -11,7 +11,7 @@ export const orderMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'mvcc/entries/entry-step',
+        module: 'mvcc/committer/step-timestamps',
         find: 'isAlone ? newestCommit : 0n',
         replace: 'newestCommit',
       },

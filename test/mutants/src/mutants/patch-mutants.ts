@@ -1,7 +1,6 @@
 import type { Mutant } from '../mutant.ts';
 
-const step = 'mvcc/patches/patch-step';
-const writer = 'mvcc/patches/patch-writer';
+const step = 'mvcc/committer/transaction-commit';
 const commit = 'txn-client/patch-commit';
 
 /** Bugs of patches, at the leader and under locks. */
@@ -10,17 +9,17 @@ export const patchMutants: readonly Mutant[] = [
     id: 'patch-counted-twice',
     description: 'a leader does not look for the commit of an earlier copy of a request with patches',
     profile: 'scenes',
-    edits: [{ module: step, find: 'this.#commitOf(start, own)', replace: 'undefined' }],
+    edits: [{ module: step, find: 'this.#commitAmong(own, round)', replace: 'undefined' }],
   },
   {
     id: 'patch-misses-its-step',
-    description: 'a patch is applied to the value from before its step',
+    description: 'a patch is applied to the value from before its round',
     profile: 'everything',
     edits: [
       {
         module: step,
-        find: "(typeof earlier === 'object' ? earlier : storedIn(records))",
-        replace: 'storedIn(this.#scope.storedRecords(key, records.name))',
+        find: 'const before = records.stored',
+        replace: 'const before = round.scope.records(key, records.name).stored',
       },
     ],
   },
@@ -34,7 +33,7 @@ export const patchMutants: readonly Mutant[] = [
     id: 'patch-leaves-its-row',
     description: 'a leader keeps the rows of the value that a patch has replaced',
     profile: 'scenes',
-    edits: [{ module: step, find: 'plan(records, before, after)', replace: 'plan(records, undefined, after)' }],
+    edits: [{ module: step, find: 'plan(records, records.stored?.value,', replace: 'plan(records, undefined,' }],
   },
   {
     id: 'patch-of-a-former-writer',
@@ -52,15 +51,21 @@ export const patchMutants: readonly Mutant[] = [
     id: 'patch-with-unchecked-reads',
     description: 'a leader commits a serializable transaction with patches whatever has become of its reads',
     profile: 'scenes',
-    edits: [{ module: step, find: ' ?? this.#changeOfReads(request)', replace: '' }],
+    edits: [
+      {
+        module: step,
+        find: 'this.#check?.verdict(round)',
+        replace: 'this.#hasPatches ? undefined : this.#check?.verdict(round)',
+      },
+    ],
   },
   {
     id: 'patch-slips-into-a-snapshot',
-    description: 'readers do not wait for a step of patches whose timestamps are on their way',
+    description: 'readers do not wait for a round whose timestamps are on their way',
     profile: 'scenes',
     edits: [
-      { module: writer, find: 'held.visibleFrom = 1n;', replace: '' },
-      { module: writer, find: 'computed: () => 1n', replace: 'computed: () => 0n' },
+      { module: 'mvcc/committer/step-timestamps', find: 'held.visibleFrom = 1n;', replace: '' },
+      { module: 'mvcc/committer/committer', find: 'return this.#earliestCommit;', replace: 'return 0n;' },
     ],
   },
   {

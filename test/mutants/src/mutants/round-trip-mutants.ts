@@ -7,8 +7,8 @@ export const roundTripMutants: readonly Mutant[] = [
     description: 'a leader commits a single write after its old name, and not after a fresh timestamp',
     profile: 'collections',
     edits: [
-      { module: 'mvcc/entries/entry-writer', find: 'laterOf(fresh, nameTs)', replace: 'nameTs' },
-      { module: 'mvcc/entries/step-timestamps', find: 'readUpTo <= from + maxComputedLead', replace: 'true' },
+      { module: 'mvcc/entries/entry-writer', find: 'laterOf(calledAt, start)', replace: 'start' },
+      { module: 'mvcc/committer/step-timestamps', find: 'readUpTo <= from + maxComputedLead', replace: 'true' },
     ],
   },
   {

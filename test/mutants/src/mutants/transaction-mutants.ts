@@ -56,7 +56,13 @@ export const transactionMutants: readonly Mutant[] = [
     id: 'locked-key-remembered-as-free',
     description: 'a leader answers from the cached head of a key while a write to it is under way',
     profile,
-    edits: [{ module: 'mvcc/memory/leader-caches', find: 'memory.rows.noteProposed(written);', replace: ';' }],
+    edits: [
+      {
+        module: 'mvcc/memory/leader-caches',
+        find: 'memory.rows.noteProposed(written, changes.commits);',
+        replace: ';',
+      },
+    ],
   },
   {
     id: 'commits-of-an-earlier-term-remembered',

@@ -24,9 +24,7 @@ export class DistantOracle {
     const gap = oneOf(random, [0, 16, 16, 16]);
     const allocate = scheduler.allocateTimestamps.bind(scheduler);
     const allocateTimestamps = async (count: number): Promise<schedulerpb.Timestamp> => {
-      const last = await allocate(gap + count);
-      const timestamp = timestampOf(last.physical, last.logical);
-      for (let back = 0n; back < count; back += 1n) this.#given.add(timestamp - back);
+      const last = this.#note(await allocate(gap + count), count);
       // Chance hardly ever puts a read between the timestamps of a group of writes and their use.
       if (count > 1 && !this.#isOvertaking && this.overtake !== undefined && random.fraction() < 0.7) {
         this.#isOvertaking = true;
@@ -36,7 +34,18 @@ export class DistantOracle {
       } else if (maxDelayMs > 0) await clock.timers.sleep(random.fraction() ** 2 * maxDelayMs);
       return last;
     };
-    Object.assign(scheduler, { allocateTimestamps });
+    // Only the mock's own timestamps need no wait. Those who get them at once mix with those who wait.
+    const isNear = maxDelayMs === 0 && !Object.hasOwn(scheduler, 'allocateTimestamps');
+    const luck = world.random.fork('timestamps at once');
+    const timestampsAtOnce = (count: number) =>
+      isNear && luck.fraction() < 0.9 ? this.#note(allocate(gap + count), count) : undefined;
+    Object.assign(scheduler, { allocateTimestamps, timestampsAtOnce });
+  }
+
+  #note(last: schedulerpb.Timestamp, count: number): schedulerpb.Timestamp {
+    const timestamp = timestampOf(last.physical, last.logical);
+    for (let back = 0n; back < count; back += 1n) this.#given.add(timestamp - back);
+    return last;
   }
 
   /** @throws {ViolationError} for a commit that is more than one above a timestamp which was given out. */

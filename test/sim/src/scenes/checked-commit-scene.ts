@@ -11,6 +11,7 @@ const rounds = 48;
 /** In so many last rounds a range goes on in another region, of which the clients have not heard. */
 const splitRounds = 8;
 const unwatchedCommits = 8;
+const addOne = { increment: 1, initial: 0 };
 const callers = [0, 1, 2, 3];
 const reading = ['keys', 'range', 'where'] as const;
 const ways = [...reading, 'keys', 'put', 'across regions'] as const;
@@ -32,19 +33,24 @@ export const racingCheckedCommits: Scene = {
   options: { transactionLimits: { unwatchedCommits } },
   async play({ cluster, random }) {
     await cluster.grow(3);
+    const allocateAtOnce = cluster.scheduler.allocateTimestamps.bind(cluster.scheduler);
     delayTimestamps(cluster, random);
     await cluster.orders.split(clusterKeyOf(collectionPrefix('zone')));
     cluster.network.clientFaults = { ...cluster.network.clientFaults, minDelayMs: 0, maxDelayMs: 2 };
     const clients = callers.map((caller) => cluster.createTransactionClient(`caller ${caller}`));
     const clientOf = (caller: number) => clients[caller] as (typeof clients)[number];
     const seatsOf = (caller: number) => clientOf(caller).collection<Seat>('seats');
+    const countOf = (caller: number) => clientOf(caller).collection<number>('count');
     for (let round = 0; round < rounds; round += 1) {
       const prefix = `${round}/`;
+      cluster.scheduler.timestampsAtOnce = round % 5 === 4 ? allocateAtOnce : undefined;
+      // Transactions that wait for a common key share a round of their committer.
+      const isShared = round % 6 === 1;
       const keys = callers.map((caller) => `${prefix}${caller}`);
       // By then the transactions have read. Each write follows a few milliseconds later.
       const cue = cluster.clock.timers.sleep(25);
       const pause = (way: Way) =>
-        cue.then(() => cluster.clock.timers.sleep(random.fraction() * (way === 'put' ? 2 : 8)));
+        cue.then(() => cluster.clock.timers.sleep(random.fraction() * (way === 'put' || isShared ? 2 : 8)));
       const add = (caller: number, way: Way): Promise<unknown> => {
         const [client, key] = [clientOf(caller), `${prefix}${caller}`];
         if (way === 'put') return pause(way).then(() => seatsOf(caller).put(key, { isTaken: true }));
@@ -55,6 +61,7 @@ export const racingCheckedCommits: Scene = {
           const seen = way === 'keys' ? (await seats.getMany(keys)).filter(Boolean).length : await seats.count(range);
           await pause(way);
           seats.put(key, { isTaken: true, seen });
+          if (isShared) tx.in(countOf(caller)).patch('all', addOne);
           if (way === 'across regions') tx.in(client.collection('zone')).put(key, 1);
         }, options);
         return adding.catch(unlessConflict);
@@ -65,7 +72,8 @@ export const racingCheckedCommits: Scene = {
       const adding =
         round % 3 === 0
           ? callers.map((caller) => add(caller, oneOf(random, ways)))
-          : [add(1, oneOf(random, reading)), add(2, 'put')];
+          : [add(1, oneOf(random, reading)), add(2, isShared ? oneOf(random, reading) : 'put')];
+      if (isShared) adding.push(cue.then(() => countOf(0).patch('all', addOne)));
       await cluster.run(Promise.all(adding));
       const found = await cluster.run(Promise.all(keys.map((key) => seatsOf(1).getEntry(key))));
       const entries = found.filter((entry) => entry !== undefined);

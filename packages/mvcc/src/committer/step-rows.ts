@@ -10,6 +10,7 @@ import {
   type IndexedEntry,
   type IndexRows,
   indexedEntry,
+  laterOf,
   maxTimestamp,
   type Row,
   RowWorkError,
@@ -34,9 +35,9 @@ const bytesPerRow = 64;
 const replacedBytes = 1_024;
 
 /**
- * Works out the rows of the single writes of one step.
+ * Works out the rows of the single writes and the patches of one step.
  *
- * Invariants: a step writes a row once at most, unless its scope keeps the row's records, and its first write is never left for a later step.
+ * Invariants: a row is planned again only once its earlier change is among the step's, and its first write is never left for a later step.
  */
 export class StepRows {
   readonly #scope: RequestScope;
@@ -99,9 +100,9 @@ export class StepRows {
 
   #add(writes: RowWrite[], rows: IndexRows, changed: readonly Row[], isAdded: boolean) {
     for (const row of changed) {
-      if (this.#planned.has(row.name) && !this.#scope.keeps(row.name)) return 'later';
+      if (this.#planned.has(row.name) && !this.#scope.hasChanged(row.name)) return 'later';
       if (row.variant !== '' || !this.#scope.holdsKey(row.key) || !this.#held.add(row.name)) return 'transaction';
-      const records = this.#scope.records(row.key, row.name);
+      const records = this.#scope.currentRecords(row.key, row.name);
       if (records.lock !== undefined || (rows.index.unique && isOfOtherEntry(records, row))) return 'transaction';
       writes.push({ records, value: isAdded ? row.value : undefined });
     }
@@ -112,6 +113,11 @@ export class StepRows {
     this.#bytes += bytes;
     return this.#bytes <= this.#maxBytes;
   }
+}
+
+/** The latest among `commit` and the newest commits of some rows. */
+export function newestCommitOf(rows: readonly RowWrite[], commit: bigint): bigint {
+  return rows.reduce((latest, { records }) => laterOf(latest, records.newest.commit), commit);
 }
 
 /** What `StepRows` counts for the deletion of an entry with these rows in each index. */

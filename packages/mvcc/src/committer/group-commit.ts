@@ -1,22 +1,21 @@
 import { TransientMap } from '@flotilla/runtime';
-import type { TransactionLimits } from './limits.ts';
+import type { TransactionLimits } from '../limits.ts';
 
 /** What a write adds to the raft command of its group. */
 export interface GroupedWrite {
   readonly bytes: number;
-  readonly keyCount: number;
+  /** The `keyText` of its keys. */
+  readonly names: readonly string[];
 }
 
 /** The keys and values of the writes that share a raft command. The first write may exceed them. */
 export const maxGroupBytes = 1024 * 1024;
 const maxGroupKeys = 2_048;
 
-/** What a group commit needs to know of one kind of write. */
+/** How the writes of a queue are run. */
 export interface GroupedWrites<Write> {
-  /** The keys for which a write waits, each with all else that the writes of one step have in common. */
-  namesOf(write: Write): readonly string[];
   /** What the first step of a queue waits for, while more writes join. */
-  before?(write: Write): Promise<void> | undefined;
+  before(write: Write): Promise<void> | undefined;
   /** Runs one step, answers its writes, and resolves with those that are left for the next. Never rejects. */
   run(group: Write[]): Promise<readonly Write[]>;
 }
@@ -38,7 +37,7 @@ export class GroupCommit<Write extends GroupedWrite> {
 
   /** Whether a write would wait behind others. */
   hasQueueFor(write: Write): boolean {
-    return this.#places.size > 0 && this.#kind.namesOf(write).some((name) => this.#places.has(name));
+    return this.#places.size > 0 && write.names.some((name) => this.#places.has(name));
   }
 
   /**
@@ -48,7 +47,7 @@ export class GroupCommit<Write extends GroupedWrite> {
   add(writes: readonly Write[], areLeftOver = false): void {
     const fresh: Write[] = [];
     for (const write of areLeftOver ? writes.toReversed() : writes) {
-      const names = this.#kind.namesOf(write);
+      const { names } = write;
       const places = names.map((name) => this.#places.get(name));
       const queue = places.find((place) => place !== undefined)?.queue ?? fresh;
       if (areLeftOver) queue.unshift(write);
@@ -66,7 +65,7 @@ export class GroupCommit<Write extends GroupedWrite> {
     let [count, bytes, keys] = [0, 0, 0];
     for (const write of writes) {
       bytes += write.bytes;
-      keys += write.keyCount;
+      keys += write.names.length;
       if (count > 0 && (count >= this.#limits.writesPerGroup || bytes > maxGroupBytes || keys > maxGroupKeys)) break;
       count += 1;
     }
@@ -75,15 +74,14 @@ export class GroupCommit<Write extends GroupedWrite> {
 
   async #serve(queue: Write[]): Promise<void> {
     // At least the writes of this turn share the first step.
-    await this.#kind.before?.(queue[0] as Write);
+    await this.#kind.before(queue[0] as Write);
     while (queue.length > 0) {
       const group = this.takeGroup(queue);
       const left = await this.#kind.run(group);
       queue.unshift(...left);
       for (const write of group) {
         if (left.includes(write)) continue;
-        for (const name of this.#kind.namesOf(write))
-          if (this.#places.get(name)?.last === write) this.#places.delete(name);
+        for (const name of write.names) if (this.#places.get(name)?.last === write) this.#places.delete(name);
       }
     }
   }
