@@ -3,11 +3,11 @@ import { entriesPrefix, isReservedKey, keyText, prefixEnd, successorOf } from '@
 import type { TimerHandle } from '@flotilla/runtime';
 import { maxTimestamp, userKeyOf } from '@flotilla/txn-format';
 import type { TombstoneRun } from './memory/tombstone-runs.ts';
+import type { SnapshotReads } from './reads/snapshot-reads.ts';
 import { decodeHead } from './records/head-record.ts';
 import { kindOf } from './records/write-record.ts';
 import type { RegionSteps } from './region-steps.ts';
 import type { RegionView } from './region-storage.ts';
-import type { SnapshotReads } from './snapshot-reads.ts';
 
 interface Deletions {
   context: kvrpcpb.Context;

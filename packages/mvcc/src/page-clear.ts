@@ -29,12 +29,12 @@ import type { SchemaVersions } from './indexes/schema-versions.ts';
 import { maxKeyErrors } from './key-error.ts';
 import type { PageHeads } from './memory/page-heads.ts';
 import { PacedCondition } from './pushdown/paced-condition.ts';
+import type { SnapshotReads } from './reads/snapshot-reads.ts';
+import { type Scanner, scanHere } from './reads/view-scan.ts';
 import { versionInHead } from './records/head-record.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import { distinctKeys } from './request-scope.ts';
-import type { SnapshotReads } from './snapshot-reads.ts';
 import { type Selection, scanRegion } from './steps/scan.ts';
-import { type Scanner, scanHere } from './view-scan.ts';
 
 type Request = kvrpcpb.ClearEntriesRequest;
 type Response = kvrpcpb.ClearEntriesResponse;

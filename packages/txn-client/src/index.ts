@@ -13,11 +13,7 @@ export {
   withinCall,
 } from '@flotilla/client';
 export { type Admission, weightOf } from '@flotilla/client/routing';
-export { admissionErrors, admit } from './admit.ts';
-export { type BeginOptions, checkBeginOptions, checkMs, checkSignal, type LockOptions } from './begin-options.ts';
-export type { BytePair } from './byte-pair.ts';
-export { CallTime } from './call-time.ts';
-export { checkedIterable, type Many } from './checked-iterable.ts';
+export { admissionErrors, admit } from './client/admit.ts';
 export type {
   AssumedStates,
   ClientDependencies,
@@ -25,14 +21,33 @@ export type {
   IndexUpkeep,
   KeptSchemaVersions,
   OwnWrites,
-} from './client-dependencies.ts';
+} from './client/client-dependencies.ts';
+export { HeartBeats } from './client/heart-beats.ts';
+export { byTransaction, isBadLock, LockResolver, type Locks } from './client/lock-resolver.ts';
+export { RegionRequests } from './client/region-requests.ts';
+export { hasFeature, requireFeature } from './client/required-feature.ts';
+export { type RetryPermit, RetryQueue } from './client/retry-queue.ts';
+export { SecondaryCommits } from './client/secondary-commits.ts';
+export type { SnapshotUse } from './client/snapshot-use.ts';
+export type { Fence, FenceHolder } from './commit/fences.ts';
+export { maxPreconditionValueBytes, PreconditionError } from './commit/preconditions.ts';
+export { KeyTurn } from './contention/key-turn.ts';
+export { yieldTo } from './contention/lock-wait.ts';
+export { Reservation, type ReservationOutcome } from './contention/reservation.ts';
+export { reservationIn, yieldToReservation } from './contention/reservation-wait.ts';
+export { historyStart } from './history/history-start.ts';
+export { isRestoring } from './history/restore-mark.ts';
+export { SnapshotHold } from './history/snapshot-hold.ts';
+export { collectVersions, type GarbageCollectionResult, prepareCollection } from './history/version-collector.ts';
+export { type BeginOptions, checkBeginOptions, checkMs, checkSignal, type LockOptions } from './input/begin-options.ts';
+export { checkedIterable, type Many } from './input/checked-iterable.ts';
 export {
   defaultTransactionConfig,
   resolveTransactionConfig,
   routingConfigOf,
   type TransactionConfig,
   TransactionConfigError,
-} from './config.ts';
+} from './input/config.ts';
 export {
   codecOf,
   type DataCodec,
@@ -40,38 +55,31 @@ export {
   type DataOf,
   type TransactionEncoding,
   toBytes,
-} from './data-codec.ts';
-export type { Fence, FenceHolder } from './fences.ts';
-export { HeartBeats } from './heart-beats.ts';
-export { historyStart } from './history-start.ts';
-export { type BufferedWrite, checkWriteSize, KeyTable, tooManyWrites } from './key-table.ts';
-export { KeyTurn } from './key-turn.ts';
-export { LeaderTimestamps, type WriteId } from './leader-timestamps.ts';
-export { byTransaction, isBadLock, LockResolver, type Locks } from './lock-resolver.ts';
-export { yieldTo } from './lock-wait.ts';
+} from './input/data-codec.ts';
+export { optionCheck } from './input/option-check.ts';
+export {
+  IndexMismatchError,
+  type SchemaIssue,
+  TransactionError,
+  type TransactionErrorCode,
+  toTransactionError,
+} from './input/transaction-error.ts';
 export { NearbyReplicas } from './nearby/nearby-replicas.ts';
 export { noteBasisOfWrite } from './nearby/seen-answers.ts';
-export { getNearby, goesNearby, NearbyReader } from './nearby-reader.ts';
-export { optionCheck } from './option-check.ts';
-export type { OuterRead } from './outer-reads.ts';
-export type { KeyPatch } from './patched-key.ts';
-export { maxPreconditionValueBytes, PreconditionError } from './preconditions.ts';
-export { withinRowLimits } from './pushdown-scans.ts';
-export type { ByteRange } from './range-scan.ts';
-export { readInParts } from './read-in-parts.ts';
-export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
-export { RegionRequests } from './region-requests.ts';
-export { hasFeature, requireFeature } from './required-feature.ts';
-export { Reservation, type ReservationOutcome } from './reservation.ts';
-export { reservationIn, yieldToReservation } from './reservation-wait.ts';
-export { isRestoring } from './restore-mark.ts';
-export { type RetryPermit, RetryQueue } from './retry-queue.ts';
-export { SecondaryCommits } from './secondary-commits.ts';
-export { SnapshotHold } from './snapshot-hold.ts';
-export { type FirstScan, SnapshotReader } from './snapshot-reader.ts';
-export type { SnapshotUse } from './snapshot-use.ts';
-export { TimestampSource } from './timestamp-source.ts';
-export { ClientTransaction } from './transaction.ts';
+export type { OuterRead } from './read/outer-reads.ts';
+export { withinRowLimits } from './read/pushdown-scans.ts';
+export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read/read-view.ts';
+export { type FirstScan, SnapshotReader } from './read/snapshot-reader.ts';
+export type { BytePair } from './table/byte-pair.ts';
+export type { ByteRange } from './table/byte-range.ts';
+export { type BufferedWrite, checkWriteSize, KeyTable, tooManyWrites } from './table/key-table.ts';
+export type { KeyPatch } from './table/patched-key.ts';
+export { readInParts } from './table/read-in-parts.ts';
+export { CallTime } from './time/call-time.ts';
+export { LeaderTimestamps, type WriteId } from './time/leader-timestamps.ts';
+export { TimestampSource } from './time/timestamp-source.ts';
+export { getNearby, goesNearby, NearbyReader } from './transaction/nearby-reader.ts';
+export { ClientTransaction } from './transaction/transaction.ts';
 export type {
   EntryAccess,
   PairReader,
@@ -79,13 +87,5 @@ export type {
   Transaction,
   TransactionBody,
   WrittenValue,
-} from './transaction-calls.ts';
-export {
-  IndexMismatchError,
-  type SchemaIssue,
-  TransactionError,
-  type TransactionErrorCode,
-  toTransactionError,
-} from './transaction-error.ts';
-export type { Beginning } from './transaction-run.ts';
-export { collectVersions, type GarbageCollectionResult, prepareCollection } from './version-collector.ts';
+} from './transaction/transaction-calls.ts';
+export type { Beginning } from './transaction/transaction-run.ts';

@@ -1,6 +1,6 @@
 import { timestampOf } from '@flotilla/txn-format';
 import { expect, test, vi } from 'vitest';
-import { historyStart } from '../src/history-start.ts';
+import { historyStart } from '../src/history/history-start.ts';
 
 test('the scheduler is asked again after a failure, and when the client has gone over to a restored cluster', async () => {
   const scheduler = { clusterId: 1, getGcSafePoint: vi.fn(async () => 1_000 * scheduler.clusterId) };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { KeyTable, pooledKeys } from '../src/key-table.ts';
+import { KeyTable, pooledKeys } from '../src/table/key-table.ts';
 
 const limits = { maxKeyBytes: 100, maxValueBytes: 10_000, maxTransactionBytes: 1e8, maxTransactionKeys: 1e5 };
 const keyOf = (at: number) => Buffer.from(`key ${at}`);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ReadMemory } from '../src/read-memory.ts';
+import { ReadMemory } from '../src/read/read-memory.ts';
 
 const pairOf = (name: string) => ({ key: Buffer.from(name), value: Buffer.alloc(1) });
 

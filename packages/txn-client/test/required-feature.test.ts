@@ -2,8 +2,8 @@ import { metapb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { ClusterVersionTracker, SchedulerError, versionFieldsOf } from '@flotilla/scheduler-client';
 import { expect, test, vi } from 'vitest';
-import { CallTime } from '../src/call-time.ts';
-import { requireFeature } from '../src/required-feature.ts';
+import { requireFeature } from '../src/client/required-feature.ts';
+import { CallTime } from '../src/time/call-time.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });
 const timeOf = (timeoutMs: number) => new CallTime({ config: { timeoutMs }, runtime });

@@ -2,11 +2,11 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { Deadline, SimulatedWorld } from '@flotilla/runtime';
 import { ReservationQueue } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
-import { CallTime } from '../src/call-time.ts';
-import type { ClientDependencies } from '../src/client-dependencies.ts';
-import { Reservation } from '../src/reservation.ts';
-import { SharedLockWaits } from '../src/shared-lock-waits.ts';
-import { TransactionError } from '../src/transaction-error.ts';
+import type { ClientDependencies } from '../src/client/client-dependencies.ts';
+import { SharedLockWaits } from '../src/client/shared-lock-waits.ts';
+import { Reservation } from '../src/contention/reservation.ts';
+import { TransactionError } from '../src/input/transaction-error.ts';
+import { CallTime } from '../src/time/call-time.ts';
 
 const key = Buffer.from('k');
 const refusal = new TransactionError('rejected', 'the leader takes no reservation');

@@ -1,6 +1,6 @@
 import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { RetryQueue } from '../src/retry-queue.ts';
+import { RetryQueue } from '../src/client/retry-queue.ts';
 
 /** Retries are named by their keys, which are single letters. A retry holds its keys for 100 ms at most. */
 function queueUp(...names: string[]) {

@@ -1,6 +1,6 @@
 import { nextTurn, SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { TimestampSource } from '../src/timestamp-source.ts';
+import { TimestampSource } from '../src/time/timestamp-source.ts';
 
 test('the timestamps of two answers that come together both count as just given, until the next turn', async () => {
   const world = new SimulatedWorld(1);

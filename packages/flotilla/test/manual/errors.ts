@@ -41,7 +41,7 @@ const coordinationErrors = {
 /** The generated parts of `errors.md`, from the unions of codes and their doc comments. */
 export function errorParts(): Record<string, string> {
   return {
-    transaction: callErrors<TransactionErrorCode>('packages/txn-client/src/transaction-error.ts', {
+    transaction: callErrors<TransactionErrorCode>('packages/txn-client/src/input/transaction-error.ts', {
       open: ['outcomeUnknown'],
       errorOf: (name) => new TransactionError(name, ''),
     }),

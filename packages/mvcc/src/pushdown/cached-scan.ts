@@ -15,11 +15,11 @@ import { RowReader } from '../columns/column-source.ts';
 import type { LoadAdvice } from '../columns/load-advice.ts';
 import { bytesOfPair, maxKeyErrors } from '../key-error.ts';
 import type { LeaderMemory } from '../memory/region-knowledge.ts';
+import { isExpiredBy, type Scanned, type ViewScan } from '../reads/view-scan.ts';
 import { rangeWithin } from '../records/key-walk.ts';
 import type { RegionView } from '../region-storage.ts';
 import { distinctKeys } from '../request-scope.ts';
 import { readFarBack, readKey, snapshotRefusal } from '../steps/read.ts';
-import { isExpiredBy, type Scanned, type ViewScan } from '../view-scan.ts';
 import { foldKey } from './changed-rows.ts';
 import { PacedSelection } from './paced-selection.ts';
 import {

@@ -4,9 +4,9 @@ import { keyText } from '@flotilla/region';
 import type { TimeSlice } from '@flotilla/runtime';
 import { ChunkBuilder, type ChunkRows, edgeBehind } from '../columns/chunk-rows.ts';
 import type { ColumnSource } from '../columns/column-source.ts';
+import type { Scanned } from '../reads/view-scan.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { type ScanHelp, type Selection, scanRegion } from '../steps/scan.ts';
-import type { Scanned } from '../view-scan.ts';
 
 /** What a load answers beside the locks in its way, which are the only `pairs` of its response. */
 export interface LoadResults {

@@ -5,11 +5,11 @@ import { type KeyRange, keyText } from '@flotilla/region';
 import type { Clock, TimeSlice } from '@flotilla/runtime';
 import type { TransactionLimits } from '../limits.ts';
 import { type TombstoneRun, TombstoneRuns } from '../memory/tombstone-runs.ts';
+import { isExpiredBy, type Scanned } from '../reads/view-scan.ts';
 import { recordsOf } from '../records/engine-records.ts';
 import { rangeWithin } from '../records/key-walk.ts';
 import type { ScanHelp } from '../steps/scan.ts';
 import { createShortcutHits } from '../transaction-stats.ts';
-import { isExpiredBy, type Scanned } from '../view-scan.ts';
 import { type RangeWork, scanWithPushdown, type WorkResults } from './row-work.ts';
 
 /** A pushdown scan, with what the leader remembered when it gave the task. Plain data. */

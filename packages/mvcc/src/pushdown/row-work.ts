@@ -11,9 +11,9 @@ import {
 } from '@flotilla/txn-format';
 import type { ColumnSource } from '../columns/column-source.ts';
 import { maxKeyErrors } from '../key-error.ts';
+import type { Scanned } from '../reads/view-scan.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { type ScanHelp, scanRegion } from '../steps/scan.ts';
-import type { Scanned } from '../view-scan.ts';
 import { type LoadResults, loadChunks } from './chunk-load.ts';
 import { middleKeyOf } from './middle-key.ts';
 import { PacedSelection } from './paced-selection.ts';

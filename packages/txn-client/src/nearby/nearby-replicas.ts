@@ -3,7 +3,7 @@ import type { CachedRegion, RegionCaller, RegionDirectory } from '@flotilla/clie
 import { type errorpb, flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
 import { nextTurn, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import { momentOf, renewalPeriodMs, renewalsPerRead } from '@flotilla/txn-format';
-import type { CallTime } from '../call-time.ts';
+import type { CallTime } from '../time/call-time.ts';
 import { type NearbySession, sessionOf } from './nearby-session.ts';
 
 /** How a client reaches replicas. */

@@ -39,7 +39,7 @@ export const checkedCommitMutants: readonly Mutant[] = [
     id: 'extent-without-reads',
     description: 'the extent of a commit leaves its reads out, so that the scheduler never hears what a boundary costs',
     profile: 'scenes',
-    edits: [{ module: 'txn-client/prewriter', find: '[...written, ...read]', replace: 'written' }],
+    edits: [{ module: 'txn-client/commit/prewriter', find: '[...written, ...read]', replace: 'written' }],
   },
   {
     id: 'phantom-behind-the-pass',
@@ -91,7 +91,7 @@ export const checkedCommitMutants: readonly Mutant[] = [
     profile: 'scenes',
     edits: [
       { module, find: 'holdsRange(entered.value, range)', replace: 'true' },
-      { module: 'txn-client/checked-reads', find: 'holdsRange(region, range)', replace: 'true' },
+      { module: 'txn-client/commit/checked-reads', find: 'holdsRange(region, range)', replace: 'true' },
     ],
   },
 ];

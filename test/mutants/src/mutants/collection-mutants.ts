@@ -140,7 +140,9 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'expired-key-returned',
     description: 'a read returns a key that has expired and is not swept yet',
     profile,
-    edits: [{ module: 'mvcc/snapshot-reads', find: '!this.#hasExpired(response.value, request)', replace: 'true' }],
+    edits: [
+      { module: 'mvcc/reads/snapshot-reads', find: '!this.#hasExpired(response.value, request)', replace: 'true' },
+    ],
   },
   {
     id: 'expiry-forgotten-by-new-leader',

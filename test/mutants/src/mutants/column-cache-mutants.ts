@@ -82,7 +82,7 @@ export const columnCacheMutants: readonly Mutant[] = [
     edits: [
       { module: 'mvcc/pushdown/cached-scan', find: 'resumeKey.length === 0 && this.#isPageFull', replace: 'false' },
       {
-        module: 'txn-client/range-scan',
+        module: 'txn-client/read/range-scan',
         find: 'resumeKeyOf(response)',
         replace: 'resumeKeyOf({ ...response, isLast: response.isLast && pairs.length < limit })',
       },

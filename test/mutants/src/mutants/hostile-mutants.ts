@@ -53,7 +53,7 @@ export const hostileMutants: readonly Mutant[] = [
     edits: [
       { ...primaryRule, replace: 'return also({ demandsOf: writtenKey.demandsOf }, ({ length }' },
       { module: fields, find: 'const keyFromLock = bound', replace: 'const keyFromLock = key' },
-      { module: 'txn-client/version-collector', find: 'if (isBadLock(error))', replace: 'if (false)' },
+      { module: 'txn-client/history/version-collector', find: 'if (isBadLock(error))', replace: 'if (false)' },
     ],
   },
   {
@@ -96,7 +96,11 @@ export const hostileMutants: readonly Mutant[] = [
     description: "a prewrite to a region without its key is refused too late, and switches that region's indexes off",
     profile,
     edits: [
-      { module: 'mvcc/prewrites', find: 'steps.enter(request, { keys:', replace: 'steps.enter(request, { none:' },
+      {
+        module: 'mvcc/committer/prewrites',
+        find: 'steps.enter(request, { keys:',
+        replace: 'steps.enter(request, { none:',
+      },
       {
         module: 'mvcc/region-steps',
         find: 'checkRegion(this.storage, context, change)',

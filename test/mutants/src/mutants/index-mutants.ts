@@ -92,7 +92,7 @@ export const indexMutants: readonly Mutant[] = [
     id: 'lookup-ends-with-first-region',
     description: 'a lookup takes a short first page for all of its rows, although its range goes on in another region',
     profile: 'scenes',
-    edits: [{ module: 'txn-client/snapshot-reader', find: '|| !holdsRange', replace: '' }],
+    edits: [{ module: 'txn-client/read/snapshot-reader', find: '|| !holdsRange', replace: '' }],
   },
   {
     id: 'later-elements-unindexed',

@@ -87,7 +87,9 @@ export const nearbyMutants: readonly Mutant[] = [
     id: 'nearby-snapshot-torn',
     description: 'the reads of one call keep the different timestamps that their replicas have chosen',
     profile,
-    edits: [{ module: 'txn-client/nearby-snapshot', find: 'if (version !== this.version)', replace: 'if (false)' }],
+    edits: [
+      { module: 'txn-client/read/nearby-snapshot', find: 'if (version !== this.version)', replace: 'if (false)' },
+    ],
   },
   {
     id: 'own-write-forgotten',

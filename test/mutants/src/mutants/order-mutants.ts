@@ -23,7 +23,7 @@ export const orderMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'txn-client/lock-wait',
+        module: 'txn-client/contention/lock-wait',
         find: "await during('lock', wait).finally(() => time.heldUpBy(",
         replace:
           "const { workload } = deps.requests.admission; const place = workload.begin(Object.assign(workload.destinationOf(workload, 'locks'), { patientUntilTick: Infinity })); await wait.finally(() => workload.end(place, false)).finally(() => time.heldUpBy(",

@@ -1,7 +1,7 @@
 import type { Mutant } from '../mutant.ts';
 
 const step = 'mvcc/committer/transaction-commit';
-const commit = 'txn-client/patch-commit';
+const commit = 'txn-client/transaction/patch-commit';
 
 /** Bugs of patches, at the leader and under locks. */
 export const patchMutants: readonly Mutant[] = [
@@ -84,14 +84,18 @@ export const patchMutants: readonly Mutant[] = [
     id: 'commit-waits-for-its-own-lock',
     description: 'a commit that has learned of an index reads a key which it has prewritten, and waits for that lock',
     profile: 'scenes',
-    edits: [{ module: 'txn-client/snapshot-reader', find: 'this.#ownLocks = own;', replace: '' }],
+    edits: [{ module: 'txn-client/read/snapshot-reader', find: 'this.#ownLocks = own;', replace: '' }],
   },
   {
     id: 'lost-refusal-taken-for-conflict',
     description: 'a transaction that cannot run again is undone if the refusal that tells of an index was lost once',
     profile: 'scenes',
     edits: [
-      { module: 'txn-client/committer', find: '!this.#plan.givesWay && asksForAnotherTry(error)', replace: 'false' },
+      {
+        module: 'txn-client/commit/committer',
+        find: '!this.#plan.givesWay && asksForAnotherTry(error)',
+        replace: 'false',
+      },
     ],
   },
 ];

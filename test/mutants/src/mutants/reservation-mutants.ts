@@ -37,7 +37,7 @@ export const reservationMutants: readonly Mutant[] = [
   mutant(
     'overruled-reservation-returns',
     'a slow transaction runs again after a writer has ended its reservation',
-    'txn-client/reservation',
+    'txn-client/contention/reservation',
     'this.#failure ??= overruled()',
     'void 0',
   ),
@@ -65,21 +65,21 @@ export const reservationMutants: readonly Mutant[] = [
   mutant(
     'one-lock-for-each-run',
     'a closure that locks busy keys in turn loses a run for each',
-    'txn-client/key-locker',
+    'txn-client/commit/key-locker',
     'catchesUp || this.#tx.takesNewest',
     'this.#tx.takesNewest',
   ),
   mutant(
     'snapshot-behind-lock',
     'a transaction locks a newer value, and goes on reading its former snapshot',
-    'txn-client/transaction-reads',
+    'txn-client/transaction/transaction-reads',
     'this.#caughtUpTo = now;',
     '',
   ),
   mutant(
     'commit-beside-read',
     'a transaction commits while one of its reads is under way',
-    'txn-client/open-calls',
+    'txn-client/transaction/open-calls',
     'return this.#reads > 0;',
     'return false;',
   ),

@@ -35,7 +35,7 @@ export const roundTripMutants: readonly Mutant[] = [
     profile: 'scenes',
     edits: [
       {
-        module: 'txn-client/turn-reads',
+        module: 'txn-client/read/turn-reads',
         find: 'return reads.slice(responses.length);',
         replace:
           "return reads.slice(responses.length).filter((read) => read.type !== 'get' || read.resolve({ notFound: true }, region, read.at));",

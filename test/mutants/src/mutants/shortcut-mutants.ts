@@ -36,19 +36,19 @@ export const shortcutMutants: readonly Mutant[] = [
     id: 'page-reaches-beyond-its-rows',
     description: 'a page of the row cache claims the whole range of which it has loaded only the beginning',
     profile: 'scenes',
-    edits: [{ module: 'mvcc/row-scans/page-load', find: 'isWhole: !cursor.needsLoad', replace: 'isWhole: true' }],
+    edits: [{ module: 'mvcc/reads/page-load', find: 'isWhole: !cursor.needsLoad', replace: 'isWhole: true' }],
   },
   {
     id: 'cached-scan-passes-lock',
     description: 'a scan of the row cache takes the head of a key that may be locked',
     profile: 'transactions',
-    edits: [{ module: 'mvcc/row-scans/row-scan', find: ' || this.#scope.mayBeLocked(name)', replace: '' }],
+    edits: [{ module: 'mvcc/reads/row-scan', find: ' || this.#scope.mayBeLocked(name)', replace: '' }],
   },
   {
     id: 'direct-read-leaves-no-trace',
     description: 'a direct read does not keep later commits out of its snapshot',
     profile: 'scenes',
-    edits: [{ module: 'mvcc/direct-reads', find: 'steps.maxReadTs.raise(version);', replace: '' }],
+    edits: [{ module: 'mvcc/reads/direct-reads', find: 'steps.maxReadTs.raise(version);', replace: '' }],
   },
   {
     id: 'searched-commit-forgotten',

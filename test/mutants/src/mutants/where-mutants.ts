@@ -8,13 +8,15 @@ export const whereMutants: readonly Mutant[] = [
     id: 'own-write-skips-where',
     description: "a scan with `where` gives a transaction's own writes whether or not they meet the condition",
     profile,
-    edits: [{ module: 'txn-client/merged-scan', find: 'range.where && matcherOf(range.where)', replace: 'undefined' }],
+    edits: [
+      { module: 'txn-client/read/merged-scan', find: 'range.where && matcherOf(range.where)', replace: 'undefined' },
+    ],
   },
   {
     id: 'totals-keep-overwritten',
     description: 'totals add the stored entry that a transaction has overwritten or deleted',
     profile,
-    edits: [{ module: 'txn-client/read-view', find: '...cuts.map(successorOf)', replace: '...cuts' }],
+    edits: [{ module: 'txn-client/read/read-view', find: '...cuts.map(successorOf)', replace: '...cuts' }],
   },
   {
     id: 'sorted-page-skips-no-offset',
