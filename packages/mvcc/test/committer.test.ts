@@ -39,7 +39,7 @@ test('the transactions of one turn share a command, and commit in their order', 
   const answers = await Promise.all(Array.from({ length: 20 }, (_, at) => commit(100 - at, `own${at}`, ['shared'])));
   const commits = answers.map(({ onePcCommitTs }) => onePcCommitTs);
   expect(answers.map(outcomeOf)).toEqual(Array(20).fill('committed'));
-  expect(commits.slice(1).filter((later, at) => later <= commits[at])).toEqual([]);
+  expect(commits.slice(1).filter((later, at) => later <= (commits[at] as bigint))).toEqual([]);
   expect(commands).toHaveBeenCalledTimes(1);
 });
 

@@ -56,6 +56,7 @@ const splitCheckTask: Required<SplitCheckTask> = {
   endKey,
   mode: 'middle',
   isEstimate: false,
+  expectedBytes: 5,
   growth: { maxBytes: 9, largeAtBytes: 4 },
   maxBytes: 3,
   splitBytes: 2,
