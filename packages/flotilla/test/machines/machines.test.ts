@@ -124,6 +124,24 @@ test('a mistake of the program fails its caller, and the machine goes on', async
   await expect(tea.call('add', 1)).rejects.toMatchObject({ code: 'closed' });
 });
 
+test('what a refused asynchronous function does later does not reach the state', async () => {
+  const addLater = (state: { count: number }) => {
+    state.count += 1;
+    return Promise.resolve().then(() => (state.count += 100));
+  };
+  const late = defineMachine({
+    name: 'late',
+    initial: () => ({ count: 0 }),
+    commands: { addLater },
+    queries: { count: (state) => state.count, later: (state) => Promise.resolve().then(() => (state.count += 100)) },
+  });
+  const one = (await openWith(':memory:', late)).machine(late, 'a');
+  await expect(one.call('addLater')).rejects.toThrow('must be synchronous');
+  expect(await one.query('count')).toBe(1);
+  await expect(one.query('later')).rejects.toThrow('must be synchronous');
+  expect(await one.query('count')).toBe(1);
+});
+
 test('a wrong definition is refused', async () => {
   const { commands, initial, name } = ledger;
   const flawOf = (change: object) => () => defineMachine({ name, initial, commands, ...change });

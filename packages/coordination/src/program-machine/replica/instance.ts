@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { inspect } from 'node:util';
+import { inspect, types } from 'node:util';
 import { machinepb } from '@flotilla/protocol';
 import { copyBytes, unpooled } from '@flotilla/runtime';
 import { decodeStructured } from '@flotilla/txn-format';
@@ -79,7 +79,7 @@ export class Instance {
   query({ input, name }: machinepb.Call): machinepb.Answer {
     const { queries } = this.#definition;
     return answerOf(() =>
-      functionOf(queries, name).call(queries, this.#state ?? this.#initial(), decodeStructured(input)),
+      this.#fenced(functionOf(queries, name).call(queries, this.#state ?? this.#initial(), decodeStructured(input))),
     );
   }
 
@@ -104,7 +104,18 @@ export class Instance {
     const decoded = decodeStructured(input);
     this.#state ??= storable(this.#initial());
     const context: MachineContext = { id: this.#id, time: command.time, random: randomOf(command, place) };
-    return run.call(commands, this.#state, decoded, context);
+    return this.#fenced(run.call(commands, this.#state, decoded, context));
+  }
+
+  /** A function that has returned a promise runs on later, at no place in the log. The instance goes on with a copy that it cannot reach. */
+  #fenced(result: unknown): unknown {
+    if (!types.isPromise(result)) return result;
+    try {
+      this.#state &&= storable(this.#state);
+    } catch {
+      // A state that cannot be stored has no copy. The next snapshot reports it.
+    }
+    return result;
   }
 
   #initial(): object {
