@@ -1,5 +1,4 @@
-import { createRequire } from 'node:module';
-import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { type AnyMachineDefinition, checkDefinitions } from '@flotilla/coordination/program-machine';
 import { StorageNodeConfigError } from './config.ts';
 
@@ -8,16 +7,14 @@ import { StorageNodeConfigError } from './config.ts';
  *
  * @throws {StorageNodeConfigError} for a module that cannot be loaded, or has no array of definitions.
  */
-export function machinesOfNode(
+export async function machinesOfNode(
   file: string | undefined,
   given: readonly AnyMachineDefinition[] = [],
-): readonly AnyMachineDefinition[] {
+): Promise<readonly AnyMachineDefinition[]> {
   checkDefinitions(given);
   if (file === undefined) return given;
   try {
-    // The package's bundles are CommonJS, in which an `import()` becomes a `require` that takes no URL.
-    const path = resolve(file);
-    const loaded: { readonly default?: unknown } = createRequire(path)(path);
+    const loaded: { readonly default?: unknown } = await import(pathToFileURL(file).href);
     checkDefinitions(loaded.default, 'its default export');
     const all = [...given, ...loaded.default];
     checkDefinitions(all);

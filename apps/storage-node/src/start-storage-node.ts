@@ -51,7 +51,7 @@ export async function startStorageNode(
   options: StartOptions = {},
 ): Promise<StorageNode> {
   const version = options.version ?? (await ownVersion());
-  const machines = machinesOfNode(config.machines, options.machines);
+  const machines = await machinesOfNode(config.machines, options.machines);
   const supervisor = await NodeSupervisor.start(config, runtime, { ...options, machines, version });
   const clientParts = {
     schedulerClient: currentSchedulerClient(supervisor),

@@ -1,4 +1,4 @@
-import { cp } from 'node:fs/promises';
+import { cp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import { type AnyMachineDefinition, connect, defineMachine, open, restore } from '../../src/index.ts';
@@ -9,10 +9,14 @@ const timeoutMs = 60_000;
 const openWith = async (directory: string, ...machines: AnyMachineDefinition[]) =>
   closedAfterTest(await open(directory, { machines, timeoutMs }));
 
-async function connected() {
+async function connected(file?: string) {
   const { resolveStorageNodeConfig, startStorageNode, testStorageNodeConfig } = await import('@flotilla/storage-node');
   const { createSystemRuntime, silentLogger } = await import('@flotilla/runtime');
-  const config = resolveStorageNodeConfig({ ...testStorageNodeConfig, dataDir: await temporaryDirectory() });
+  const config = resolveStorageNodeConfig({
+    ...testStorageNodeConfig,
+    dataDir: await temporaryDirectory(),
+    machines: file,
+  });
   const runtime = createSystemRuntime({ logger: silentLogger });
   const node = closedAfterTest(await startStorageNode(config, runtime, { version: 'test', machines: [ledger] }));
   return closedAfterTest(await connect(node.addresses.scheduler, { timeoutMs }));
@@ -140,6 +144,15 @@ test('what a refused asynchronous function does later does not reach the state',
   expect(await one.query('count')).toBe(1);
   await expect(one.query('later')).rejects.toThrow('must be synchronous');
   expect(await one.query('count')).toBe(1);
+});
+
+test("a node's module of machines may await at its top level", async () => {
+  const file = join(await temporaryDirectory(), 'machines.mjs');
+  await writeFile(
+    file,
+    "export default [{ name: await 'echo', initial: () => ({}), commands: { say: (_, text) => text } }];",
+  );
+  expect(await (await connected(file)).machine('echo', 'a').call('say', 'hello')).toBe('hello');
 });
 
 test('a wrong definition is refused', async () => {

@@ -7,6 +7,8 @@ import { bindingsOf, namedExport, namedImport } from './import-statements.mjs';
 const exportList = /^export \{([^}]*)\};$/m;
 const defaultImport = /^import ([\w$]+) from ("[^"]+");$/gm;
 const unbundledImport = /\bimport\(\s*\/\* webpackIgnore: true \*\//g;
+/** An import of a user's file. tsc wraps every specifier that is no literal in a call of its own. */
+const fileImport = /\bimport\((?=__rewriteRelativeImportExtension\d*\(pathToFileURL\d*\()/g;
 
 /** The names that a bundle exports while it is an ES module. */
 export function exportsOf(bundle) {
@@ -19,6 +21,7 @@ export async function asCommonJs(bundle) {
     .replace(namedImport, (_, list, from) => `var ${patternOf(list)} = require("${from}");`)
     .replace(defaultImport, 'var $1 = require($2);')
     .replace(unbundledImport, 'require("./unbundled.cjs")(')
+    .replace(fileImport, 'require("./import-file.cjs")(')
     .replace(exportList, (_, list) => {
       const fields = bindingsOf(list).map(({ name, alias }) => `${alias}: ${name}`);
       return `module.exports = { ${fields.join(', ')} };`;
