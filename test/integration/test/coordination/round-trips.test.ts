@@ -1,4 +1,4 @@
-// Counts the round trips for which a lock waits, as `../transaction/round-trips.test.ts` does for the other calls.
+// Counts the round trips for which a lock waits, as `../transaction/client/round-trips.test.ts` does for the other calls.
 import { createCoordinationMachine, DistributedLock } from '@flotilla/coordination';
 import { expect, test } from 'vitest';
 import { DistantCluster } from '../transaction/distant-cluster.ts';
