@@ -38,7 +38,14 @@ export {
   prefixEnd,
   successorOf,
 } from './key-range.ts';
-export { groupOfKey, groupOfRange, groupRange, type MachineGroup, machineCollectionPrefix } from './machine-key.ts';
+export {
+  allGroupsRange,
+  groupOfKey,
+  groupOfRange,
+  groupRange,
+  type MachineGroup,
+  machineCollectionPrefix,
+} from './machine-key.ts';
 export { findPeer, findPeerOnStore, isInitialized, isJoint, mayLead, withLaterEpoch } from './region.ts';
 export { epochOf, isEpochStale, isSameEpoch } from './region-epoch.ts';
 export { type RegionEntry, RegionTree } from './region-tree.ts';

@@ -1,5 +1,5 @@
 // Each group of a machine that a program defines has a range of keys:   'n' 00 ff   name   00   number of the group
-import { compareKeys, type KeyRange } from './key-range.ts';
+import { compareKeys, type KeyRange, prefixEnd } from './key-range.ts';
 
 /** A raft group of a program's machine. */
 export interface MachineGroup {
@@ -11,6 +11,9 @@ export interface MachineGroup {
 export const machineCollectionPrefix = 'machine:';
 
 const prefix = Uint8Array.of(0x6e, 0x00, 0xff);
+
+/** The keys of all groups. */
+export const allGroupsRange: KeyRange = { startKey: prefix, endKey: prefixEnd(prefix) };
 
 /** The keys of a group. Its name is ASCII without a zero, and its number is below 255. */
 export function groupRange({ name, number }: MachineGroup): KeyRange {

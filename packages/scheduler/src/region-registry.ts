@@ -261,6 +261,7 @@ function compact(report: RegionReport, region: metapb.Region): RegionView {
     flow: isIdle ? undefined : flow,
     term,
     ...(report.unheardPeerIds?.length ? { unheardPeerIds: report.unheardPeerIds } : {}),
+    ...(report.unfitPeerIds && { unfitPeerIds: report.unfitPeerIds }),
     ...(neverMerges === true ? { neverMerges } : {}),
   };
 }

@@ -1,5 +1,6 @@
 import { MemoryEngine } from '@flotilla/engine';
 import { metapb, schedulerpb } from '@flotilla/protocol';
+import { groupRange } from '@flotilla/region';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { describe, expect, test } from 'vitest';
 import { SchedulerCore } from '../src/scheduler-core.ts';
@@ -10,8 +11,8 @@ import { openThreeMembers } from './simulated-members.ts';
 const storeIds = [1, 2, 3];
 const zoned = (id: number, zones: string) => ({ ...store(id), labels: `zone=${zones[id - 1]}` });
 
-/** The real scheduler over three stores that obey at once. `leaders` has the store that leads each region. */
-async function openCluster(leaders: number[], zones = 'abc') {
+/** The real scheduler over three stores that obey at once. `leaders` has the store that leads each region. The first `groups` are those of a machine. */
+async function openCluster(leaders: number[], zones = 'abc', { groups = 0, unfitStores = [] as number[] } = {}) {
   const world = new SimulatedWorld(3);
   const core = await SchedulerCore.open({ engine: new MemoryEngine(), runtime: world.createRuntime('scheduler') });
   await core.bootstrap(zoned(1, zones), undefined);
@@ -44,8 +45,9 @@ async function openCluster(leaders: number[], zones = 'abc') {
           const peers = storeIds.map((storeId) => peer(id + storeId, storeId));
           const range = {
             id,
-            startKey: bound(at),
-            endKey: bound(at + 1),
+            ...(at < groups
+              ? groupRange({ name: 'book', number: at })
+              : { startKey: bound(at), endKey: bound(at + 1) }),
             regionEpoch: { version: 1, confVer: 3 },
             peers,
           };
@@ -53,6 +55,7 @@ async function openCluster(leaders: number[], zones = 'abc') {
             region: metapb.Region.create(range),
             leader: peer(id + leader, leader),
             approximateSize: 1e8,
+            unfitPeerIds: at < groups ? unfitStores.map((storeId) => id + storeId) : [],
           };
           const result = core.regionHeartbeat(schedulerpb.RegionHeartbeatRequest.create(report));
           if (result.type === 'answered') obey(result.response);
@@ -175,4 +178,35 @@ test.each([
   await pass(60);
   expect(counts()[2]).toBe(led);
   expect(await pass(60)).toBe(0);
+});
+
+describe("a machine's groups", () => {
+  test('are led by all stores, although the count of leaders is within the tolerance', async () => {
+    const { counts, pass } = await openCluster(allOn(1, 6), 'abc', { groups: 6 });
+    expect(await pass(120)).toBe(4);
+    expect(counts()).toEqual([2, 2, 2]);
+  });
+
+  test('are led only by the stores that have the machine', async () => {
+    const { counts, pass } = await openCluster(allOn(1, 6), 'abc', { groups: 6, unfitStores: [2] });
+    expect(await pass(120)).toBe(3);
+    expect(counts()).toEqual([3, 0, 3]);
+  });
+
+  test('stay with the preferred stores', async () => {
+    const { counts, pass, prefer } = await openCluster(allOn(1, 6), 'aab', { groups: 6 });
+    await prefer('zone=a');
+    expect(await pass(120)).toBe(3);
+    expect(counts()).toEqual([3, 3, 0]);
+  });
+
+  test('stay spread while the other leaders are balanced', async () => {
+    const leaders = [1, 2, 3, ...allOn(1, 10)];
+    const { core, pass } = await openCluster(leaders, 'abc', { groups: 3 });
+    await core.control.changeSettings({ tolerantSizeRatio: 1 });
+    const moves = await pass(120);
+    expect(leaders.slice(0, 3)).toEqual([1, 2, 3]);
+    expect(moves).toBeGreaterThan(3);
+    expect(moves).toBe(leaders.slice(3).filter((leader) => leader !== 1).length);
+  });
 });

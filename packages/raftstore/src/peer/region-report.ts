@@ -1,5 +1,6 @@
 import { flotillapb, type metapb, schedulerpb } from '@flotilla/protocol';
 import { findPeer } from '@flotilla/region';
+import { compareFitness } from './machine-fitness.ts';
 import type { Replica } from './replica.ts';
 
 /** The heartbeat by which a leader reports its region to the scheduler. Reads and writes are counted in one heartbeat only. */
@@ -11,6 +12,7 @@ export function regionHeartbeatOf(peer: Replica): schedulerpb.RegionHeartbeatReq
     leader: peer.meta,
     pendingPeers: pendingPeersOf(peer),
     unheardPeerIds: unheardPeerIdsOf(peer),
+    unfitPeerIds: peer.region.peers.map(({ id }) => id).filter((id) => compareFitness(peer, id) < 0),
     downPeers: downPeersOf(peer),
     // The scheduler takes 0 for an unknown size and would never merge an empty region.
     approximateSize: size === undefined ? 0 : Math.max(1, size.bytes),

@@ -7,6 +7,8 @@ export interface RegionCondition {
   readonly pendingPeers: readonly metapb.Peer[];
   /** Those of the pending peers that the leader has not heard from yet. The others lag. */
   readonly unheardPeerIds?: readonly number[];
+  /** The peers on nodes that cannot run the region's machine. */
+  readonly unfitPeerIds?: readonly number[];
   /** Peers that the leader has not heard of for a while. */
   readonly downPeers: readonly schedulerpb.DownPeer[];
   /** Bytes of keys and values, roughly; 0 while unknown. */
@@ -41,7 +43,9 @@ export function reportOf(
   const { pendingPeers, downPeers, approximateSize, approximateKeys, flow, term, neverMerges } = heartbeat;
   const stats = { approximateSize, approximateKeys, flow, term };
   const unheard = heartbeat.unheardPeerIds.length > 0 && { unheardPeerIds: heartbeat.unheardPeerIds };
-  return { region, leader, pendingPeers, downPeers, ...stats, ...unheard, ...(neverMerges ? { neverMerges } : {}) };
+  const unfit = heartbeat.unfitPeerIds.length > 0 && { unfitPeerIds: heartbeat.unfitPeerIds };
+  const rare = { ...unheard, ...unfit, ...(neverMerges && { neverMerges }) };
+  return { region, leader, pendingPeers, downPeers, ...stats, ...rare };
 }
 
 /** Whether a peer is known to be behind, and has not merely yet to answer a new leader. */

@@ -4,8 +4,12 @@ import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isWorthIt } from '../view/score.ts';
 import { barTo, may } from '../view/store-eligibility.ts';
+import { MachineGroups } from './machine-groups.ts';
 import type { Scheduler } from './scheduler.ts';
-import { guardLoad, type LoadGuard } from './store-loads.ts';
+import { guardLoad } from './store-loads.ts';
+
+/** The transfer of a region's lead between two stores, unless that would upset the load or the spread of a machine's groups. */
+type Planner = (region: RegionView, from: PlacementStats, to: PlacementStats) => OperatorPlan | undefined;
 
 /** A store and its score, including the influence of running operators. */
 interface Ranked {
@@ -15,7 +19,7 @@ interface Ranked {
 
 /**
  * Evens out how many regions the stores lead. The fullest store is asked first whether it can give, then the emptiest whether it
- * can take, then the next of each, until one change is found.
+ * can take, then the next of each, until one change is found. The groups of each machine are evened out last.
  */
 export const balanceLeader: Scheduler = {
   name: 'balance-leader',
@@ -32,14 +36,19 @@ export const balanceLeader: Scheduler = {
     const takers = ranked.filter(({ store }) => may('takeLeader', store, view)).sort((a, b) => a.score - b.score);
     tellOfBarred(ranked, view, notes);
     const upsetsLoad = guardLoad(view);
+    const machines = new MachineGroups(view);
+    const planner: Planner = (region, from, to) => {
+      const transfer = machines.isUndone(region, from, to) ? undefined : plan(region, from, to);
+      return transfer === undefined || upsetsLoad(transfer) ? undefined : transfer;
+    };
     for (let rank = 0; rank < Math.max(givers.length, takers.length); rank += 1) {
       const [giver, taker] = [givers[rank], takers[rank]];
       const plan =
-        (giver === undefined ? undefined : giveFrom(giver, takers, view, upsetsLoad, notes)) ??
-        (taker === undefined ? undefined : takeInto(taker, givers, view, upsetsLoad, notes));
+        (giver === undefined ? undefined : giveFrom(giver, takers, view, planner, notes)) ??
+        (taker === undefined ? undefined : takeInto(taker, givers, view, planner, notes));
       if (plan !== undefined) return plan;
     }
-    return undefined;
+    return machines.transfers().find(({ group, plan }) => isMovable(group, view) && !upsetsLoad(plan))?.plan;
   },
 };
 
@@ -47,7 +56,7 @@ function giveFrom(
   { store, score }: Ranked,
   takers: readonly Ranked[],
   view: ClusterView,
-  upsetsLoad: LoadGuard,
+  planner: Planner,
   notes: Notes,
 ) {
   if (!takers.some((taker) => isWorthIt('leader', undefined, store, taker.store, view))) {
@@ -65,8 +74,8 @@ function giveFrom(
         heirs.some(({ storeId }) => storeId === taker.store.id) && isWorthIt('leader', region, store, taker.store, view)
       );
     });
-    const transfer = target && plan(region, store, target.store);
-    if (transfer !== undefined && !upsetsLoad(transfer)) return transfer;
+    const transfer = target && planner(region, store, target.store);
+    if (transfer !== undefined) return transfer;
   }
   notes(() => `store ${store.id} leads no region that a store with fewer leaders could take over`);
   return undefined;
@@ -76,7 +85,7 @@ function takeInto(
   { store, score }: Ranked,
   givers: readonly Ranked[],
   view: ClusterView,
-  upsetsLoad: LoadGuard,
+  planner: Planner,
   notes: Notes,
 ) {
   if (!givers.some((giver) => isWorthIt('leader', undefined, giver.store, store, view))) {
@@ -90,8 +99,8 @@ function takeInto(
     const giver = givers.find((each) => each.store.id === region.leader?.storeId)?.store;
     const heir = region.region.peers.find(({ storeId }) => storeId === store.id);
     if (giver === undefined || heir === undefined || !isFitFollower(region, heir) || !isMovable(region, view)) continue;
-    const transfer = isWorthIt('leader', region, giver, store, view) ? plan(region, giver, store) : undefined;
-    if (transfer !== undefined && !upsetsLoad(transfer)) return transfer;
+    const transfer = isWorthIt('leader', region, giver, store, view) ? planner(region, giver, store) : undefined;
+    if (transfer !== undefined) return transfer;
   }
   notes(() => `store ${store.id} has no follower in a region that a clearly fuller store leads`);
   return undefined;

@@ -192,9 +192,12 @@ export function couldLead(view: RegionView, peer: metapb.Peer, cluster: ClusterV
   return store.namespace === cluster.namespaceOf(view.region);
 }
 
-/** Whether a peer is a voter beside the leader that neither lags nor is down. */
-export function isFitFollower({ leader, pendingPeers, downPeers }: RegionView, peer: metapb.Peer): boolean {
-  if (peer.role !== Voter || peer.storeId === leader?.storeId) return false;
+/** Whether a peer is a voter beside the leader that neither lags nor is down, on a node that can run the region's machine. */
+export function isFitFollower(
+  { leader, pendingPeers, downPeers, unfitPeerIds }: RegionView,
+  peer: metapb.Peer,
+): boolean {
+  if (peer.role !== Voter || peer.storeId === leader?.storeId || unfitPeerIds?.includes(peer.id)) return false;
   return !hasPeer(pendingPeers, peer) && !downPeers.some((down) => down.peer?.id === peer.id);
 }
 

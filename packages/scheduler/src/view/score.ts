@@ -21,7 +21,12 @@ const leastFreeMiB = 512;
 /** How loaded a store is with leaders, with `delta` more than it has. */
 export function leaderScore(store: PlacementStats, { settings }: Pick<ClusterView, 'settings'>, delta = 0): number {
   const leaders = settings.leaderSchedulePolicy === 'size' ? store.leaderSizeMiB : store.leaderCount;
-  return (leaders + delta) / Math.max(leastWeight, store.leaderWeight);
+  return leaderShare(store, leaders + delta);
+}
+
+/** What so many leaders count on a store of its weight. */
+export function leaderShare({ leaderWeight }: PlacementStats, leaders: number): number {
+  return leaders / Math.max(leastWeight, leaderWeight);
 }
 
 /**
