@@ -1,6 +1,6 @@
 // An order book as a replicated state machine. It matches limit orders by price, and then by time. There is one book for each market.
 //
-//   flotilla-node --data-dir ./data --machines node_modules/flotilla/examples/order-book.mjs
+//   flotilla-node --data-dir ./data --machines ./order-book.mjs
 //   flotilla machine call book tea place "{ id: 'a', side: 'sell', price: 12, amount: 5 }"
 //   flotilla machine watch book tea depth "'sell'"
 import { defineMachine } from 'flotilla';

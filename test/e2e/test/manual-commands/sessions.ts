@@ -347,7 +347,7 @@ const machines: Session = {
   needs: [],
   steps: [
     next('machines.md', 'npx flotilla-node', {
-      fill: { 'node_modules/flotilla': `$(dirname $(node -p "require.resolve('flotilla/package.json')"))` },
+      fill: { './order-book': `$(dirname $(node -p "require.resolve('flotilla/package.json')"))/examples/order-book` },
       serves: ready,
     }),
     from('machines.md', 'npx flotilla machine', { prints: 'as shown' }),
