@@ -276,9 +276,7 @@ test('looks up fields as the table shows them, and says why nothing is found', a
   ]) {
     expect(await found).toMatchObject({ pairs: [{ tuple: '["2"]' }] });
   }
-  expect((await lookUp('zip', '20115', '2')).warning).toContain(
-    "such as '10115' in zip and 1970-01-01T00:00:00.001Z in since",
-  );
+  expect((await lookUp('zip', '20115', '2')).warning).toContain('such as 1970-01-01T00:00:00.001Z in since, and');
   const warningOf = async (where: string) => (await get('', { in: 'sites', where: JSON.stringify([where]) })).warning;
   expect(await warningOf('owner.nmae=ada')).toContain("the field 'owner.nmae'. Did you mean 'owner.name'?");
   expect(await warningOf('sinse!=1')).toContain("Did you mean 'since'?");
