@@ -2,7 +2,7 @@
 import { allGroupsRange, groupOfRange } from '@flotilla/region';
 import { couldLead, leastLedBy, type OperatorPlan, planTransfer } from '../operator/operator-plan.ts';
 import type { ClusterView, PlacementStats } from '../view/cluster-view.ts';
-import { keepsPreference } from '../view/leader-preference.ts';
+import { sharesRank } from '../view/leader-preference.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { leaderShare } from '../view/score.ts';
 import { may } from '../view/store-eligibility.ts';
@@ -33,8 +33,7 @@ export class MachineGroups {
         if (from === undefined || !may('giveLeader', from, view)) continue;
         const heirs = group.region.peers.filter((peer) => {
           const to = view.stores.get(peer.storeId) as PlacementStats;
-          const isOfRank = () => keepsPreference(from, to, view) && keepsPreference(to, from, view);
-          return couldLead(group, peer, view) && isOfRank() && gainOf(groups, from, to) > 0;
+          return couldLead(group, peer, view) && sharesRank(from, to, view) && gainOf(groups, from, to) > 0;
         });
         const heir = leastLedBy(heirs, view);
         if (heir === undefined) continue;

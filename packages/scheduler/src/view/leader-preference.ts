@@ -16,6 +16,11 @@ export function keepsPreference(from: PlacementStats, to: PlacementStats, view: 
   return before !== undefined && after !== undefined && after <= before;
 }
 
+/** Whether two stores have one rank, within which leaders are balanced. */
+export function sharesRank(one: PlacementStats, other: PlacementStats, view: Settings): boolean {
+  return keepsPreference(one, other, view) && keepsPreference(other, one, view);
+}
+
 /** 0 is the best; `undefined` while the store has not been measured. */
 function rankOf(store: PlacementStats, { settings: { leaderPreference } }: Settings): number | undefined {
   if (leaderPreference === 'fastest') return store.isFastest === undefined ? undefined : Number(!store.isFastest);

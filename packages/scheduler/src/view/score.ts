@@ -1,5 +1,5 @@
 import type { ClusterView, Influence, PlacementStats } from './cluster-view.ts';
-import { keepsPreference } from './leader-preference.ts';
+import { sharesRank } from './leader-preference.ts';
 import { bytesPerMiB, sizeInMiB } from './region-size.ts';
 import type { RegionView } from './region-view.ts';
 
@@ -114,8 +114,7 @@ export function isWorthIt(
   target: PlacementStats,
   view: ClusterView,
 ): boolean {
-  if (load === 'leader' && !(keepsPreference(source, target, view) && keepsPreference(target, source, view)))
-    return false;
+  if (load === 'leader' && !sharesRank(source, target, view)) return false;
   const isWeighed =
     load === 'leader' && source.leaderWeight !== target.leaderWeight && view.settings.tolerantSizeRatio === 0;
   const tolerance = isWeighed ? halfLeader(region, view) : toleranceOf(load, region, view);
