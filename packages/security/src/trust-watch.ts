@@ -11,7 +11,7 @@ import { createSystemTimers, systemClock, type TimerHandle } from '@flotilla/run
 import { certificateTextsOf, issuerOf } from './pem-files.ts';
 
 const graceMs = 2_000;
-/** No caller waits this long for the answers on a retired connection. */
+/** The answers on a retired connection get this long. A call that takes longer loses its connection. */
 const answersMs = 60_000;
 /** The wall clock may jump, so expiry is checked at least this often. */
 const expiryLookMs = { least: 1_000, most: 60_000 };
